@@ -2,7 +2,8 @@
  * Checks idempotency keys across runs and cells. A stored run with `legacyKeyPrefix` keeps the
  * keys that contain its ID.
  *
- * @invariant S51 Each module of a request has one idempotency key, which no other module shares.
+ * @invariant S51 Each module of a request has one idempotency key, which no other module shares,
+ *   except for the same module in a repair.
  *   That the key stays the same is not checked for `foreach` items that are files.
  */
 import { runIdOf } from '../../src/core/cell/spec/run-id.ts';
@@ -28,6 +29,8 @@ export class IdempotencyChecker implements Checker {
   /** The key of each work and its trigger's parameters. No edit excuses a change of this one. */
   readonly #keyOfVariant = new Map<string, string>();
   readonly #moduleOfKey = new Map<string, string>();
+  /** The request key of the first run that each repair continues, by the repair's own. */
+  readonly #firstRequests = new Map<string, string>();
 
   constructor(report: Report, ledger: Ledger) {
     this.#report = report;
@@ -44,6 +47,7 @@ export class IdempotencyChecker implements Checker {
       ...submitted,
       ...inherited,
     ]) {
+      if (spec.continuedKeys) this.#firstRequests.set(requestKey, spec.continuedKeys.request);
       const isLegacy = legacyKeyPrefix !== '';
       const triggerParams = spec.trigger === undefined ? '' : jsonText(spec.params);
       if (!this.#runs.has(runId)) this.#runs.set(runId, { requestKey, isLegacy, triggerParams });
@@ -65,9 +69,10 @@ export class IdempotencyChecker implements Checker {
     const work = `${module} ${JSON.stringify(item?.value)}`;
     const { key: before, run: earlier } = this.#keyOfWork.get(work) ?? { key, run };
     const change = `the idempotency key of ${work} changed from ${before} to ${key}`;
-    const other = this.#moduleOfKey.get(key) ?? module;
-    if (other !== module) this.#report('S51', `${module} got the same idempotency key as ${other}`);
-    this.#moduleOfKey.set(key, module);
+    const owner = `${this.#firstRequests.get(run.requestKey) ?? run.requestKey} ${name}`;
+    const other = this.#moduleOfKey.get(key) ?? owner;
+    if (other !== owner) this.#report('S51', `${module} got the same idempotency key as ${other}`);
+    this.#moduleOfKey.set(key, owner);
     if (run.isLegacy) {
       if (![...this.#ids.get(runId)!].some((id) => key.startsWith(`${id}/${spec.name}/`)))
         this.#report(

@@ -53,6 +53,7 @@ import { nobodyLooks } from '../scenarios/automation/nobody-looks.ts';
 import { notifiedApart } from '../scenarios/automation/notified-apart.ts';
 import { pinsApart } from '../scenarios/merged-runs/environments/pins-apart.ts';
 import { gpusApart } from '../scenarios/merged-runs/environments/gpus-apart.ts';
+import { continuedRepairs } from '../scenarios/automation/continued-repairs.ts';
 import { childJobs } from '../scenarios/automation/child-jobs.ts';
 import { secretLimitsApart } from '../scenarios/automation/secret-limits-apart.ts';
 import { secretsApart } from '../scenarios/automation/secrets-apart.ts';
@@ -190,6 +191,7 @@ export const cellDrills = {
   secretsApart,
   secretLimitsApart,
   childJobs,
+  continuedRepairs,
   pinsApart,
   gpusApart,
   crashingModule,

@@ -113,6 +113,13 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'gone-job-imported', invariants: ['S261'], drill: 'storedJobsApart', seed: '1' },
   { mutant: 'task-pause-ignored', invariants: ['S29'], drill: 'taskPausedApart', seed: '1' },
   { mutant: 'repaired-run-rerun', invariants: ['S255'], drill: 'repairedApart', seed: '1' },
+  {
+    mutant: 'repair-gets-new-key',
+    invariants: ['S275', 'S276'],
+    drill: 'continuedRepairs',
+    seed: '1',
+  },
+  { mutant: 'started-job-forgotten', invariants: ['S276'], drill: 'continuedRepairs', seed: '1' },
   { mutant: 'repair-not-recorded', invariants: ['S255'], drill: 'repairedApart', seed: '1' },
   { mutant: 'parallel-ignored', invariants: ['S30'], drill: 'oneAtATime', seed: '1' },
   { mutant: 'fail-fast-ignored', invariants: ['S22'], drill: 'failingList', seed: '1' },

@@ -81,6 +81,7 @@ import { pinsApart } from './merged-runs/environments/pins-apart.ts';
 import { gpusApart } from './merged-runs/environments/gpus-apart.ts';
 import { everyNode } from './scheduling/every-node.ts';
 import { everyNodeApart } from './merged-runs/foreach/every-node-apart.ts';
+import { continuedRepairs } from './automation/continued-repairs.ts';
 import { childJobs } from './automation/child-jobs.ts';
 import { secretLimitsApart } from './automation/secret-limits-apart.ts';
 import { secretsApart } from './automation/secrets-apart.ts';
@@ -304,6 +305,7 @@ export const scenarios: readonly Scenario[] = [
   secretsApart,
   secretLimitsApart,
   childJobs,
+  continuedRepairs,
   placementApart,
   namedNodeApart,
   fixedPathApart,

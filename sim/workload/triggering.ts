@@ -61,6 +61,7 @@ export class TriggerClient {
     kind: 'webhook' | 'manual',
     occasion: string,
     withheld?: Withheld,
+    parent?: string,
   ): void {
     const row = node.replica?.state.tables.triggers.rows.get(name)?.[0];
     if (row === undefined) return;
@@ -74,6 +75,7 @@ export class TriggerClient {
       occasion,
       spec: '',
       ...(withheld && { withheld }),
+      ...(parent !== undefined && { parent }),
     });
   }
 

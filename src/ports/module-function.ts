@@ -62,7 +62,7 @@ export interface ModuleContext {
   readonly module: string;
   /**
    * A key that is the same for every execution of this module with these inputs. Use it to
-   * deduplicate external side effects. A rerun or `--resume` gets a new key.
+   * deduplicate external side effects. `rerun --failed` and `--resume` keep it.
    */
   readonly idempotencyKey: string;
   /** The current item of a module with `foreach`: its value, or its path if it is a file. */

@@ -55,6 +55,10 @@ export const PATTERN_LENGTH_MAX = 1_024;
  * result.
  */
 export const FOREACH_ITEMS_MAX = 100_000;
+/** Number of exceptions to the idempotency keys that a repair continues. */
+export const CONTINUED_KEYS_MAX = 4 * MODULES_PER_RUN_MAX;
+/** Jobs that a failed run remembers having started, at most. @limit jobs */
+export const STARTED_JOBS_MAX = 64_000;
 /** Stored names, digests and cache keys have another form in a list that is longer than this. */
 export const LEGACY_FOREACH_ITEMS_MAX = 10_000;
 /** Combinations in one `matrix`. @limit pipeline */

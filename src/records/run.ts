@@ -161,6 +161,25 @@ const repeatedModule = struct({
   items: trailing(values(whole(0, limits.FOREACH_ITEMS_MAX), limits.FOREACH_ITEMS_MAX)),
 });
 
+/** The request from which a module's idempotency key is derived, where the entry applies. */
+const continuedKey = struct({
+  /** The name of the module. */
+  name: text(limits.ENV_VALUE_LENGTH_MAX, 1),
+  /** The request key, unless it is that of the first run. */
+  request: trailing(name),
+  /** The digests of the inputs to which the entry applies. Without them, it applies to all. */
+  inputs: trailing(values(whole(0, Number.MAX_SAFE_INTEGER), limits.CONTINUED_KEYS_MAX)),
+  /** The indexes of the items to which the entry applies. Without them, it applies to all. */
+  items: trailing(values(whole(0, limits.FOREACH_ITEMS_MAX), limits.FOREACH_ITEMS_MAX)),
+});
+
+const continuedKeys = struct({
+  /** The request key of the first run. It serves the modules that have no entry. */
+  request: name,
+  /** The first entry that applies counts. If none does, the module's inputs have changed. */
+  modules: list(continuedKey, limits.CONTINUED_KEYS_MAX),
+});
+
 export const runRest = struct({
   /**
    * Priority, parallelism and barrier.
@@ -254,8 +273,12 @@ export const runRest = struct({
   waitsInOrder: added(11, flag, drop('the run then replaces the waiting runs, as it always has')),
   /** Set if the run is for a push that a webhook has delivered. */
   isDeliveredPush: added(11, flag, drop('only the reducer sets it')),
+  /** The idempotency keys that a repair continues (`core/cell/rules/rerun/continued-keys.ts`). */
+  continuedKeys: added(11, continuedKeys, drop('only the reducer sets it')),
 });
 
+export type ContinuedKey = Infer<typeof continuedKey>;
+export type ContinuedKeys = Infer<typeof continuedKeys>;
 export type RunPolicy = Infer<typeof runPolicy>;
 export type Concurrency = Infer<typeof concurrency>;
 export type GitFacts = Infer<typeof gitFacts>;

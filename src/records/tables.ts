@@ -104,8 +104,11 @@ export const BACKLOG_KEY = 'backlog';
 /** Number of requests whose cancel or pause is remembered. */
 const REQUEST_FACTS_MAX = 10_000;
 
-/** Number of repairs above which those of expired failures are forgotten. It exceeds the retained runs. */
+/** Number of repairs above which those of expired failures are forgotten. */
 const REPAIRED_RUNS_MAX = 12_000;
+
+/** Number of lists of started jobs. A run has up to 16. */
+const STARTED_JOB_LISTS_MAX = 300_000;
 
 const requestFacts = {
   kind: 'flag',
@@ -483,6 +486,16 @@ export const tables = {
       at: whole(0, Number.MAX_SAFE_INTEGER),
     }),
     keysMax: TRIGGERS_MAX,
+    isPrivate: true,
+  },
+  /** Only the reducer writes these rows (`core/cell/state/requests/started-jobs.ts`). */
+  startedJobs: {
+    kind: 'flag',
+    key: 'failure id of the parent, and a digit',
+    /** The job. */
+    value: struct({ runId: text(NAME_LENGTH_MAX) }),
+    keysMax: STARTED_JOB_LISTS_MAX,
+    since: 11,
     isPrivate: true,
   },
 } as const satisfies Readonly<Record<string, TableDefinition>>;

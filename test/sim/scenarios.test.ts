@@ -46,6 +46,7 @@ const SLOW: ReadonlySet<string> = new Set([
   'busy-machines',
   'cache-age-apart',
   'child-jobs',
+  'continued-repairs',
   'claims-ahead',
   'users-share-slots',
   'clean-shutdown',

@@ -415,9 +415,12 @@ export class ClaimChecker implements Checker {
     // S22: no item is claimed after another item of its fail-fast list has finally failed.
     // An independent row that had succeeded is still rebuilt for its later stages.
     const isRebuiltRow = spec.independentRows !== undefined && module.generation > 1;
+    // An effectful item that had started may finish, also in a later execution.
+    const isStartedEffect = spec.effectful && (module.past.length > 0 || module.generation > 1);
     if (
       module.item !== -1 &&
       !isRebuiltRow &&
+      !isStartedEffect &&
       this.#failedLists.has(`${cell} ${event.run}/${module.template}`)
     )
       this.#report(

@@ -643,6 +643,16 @@ export const cellMutants = [
     breaks: 'The jobs of a paused task are claimed.',
   },
   {
+    name: 'repair-gets-new-key',
+    rule: 'reruns: repaired failures',
+    breaks: 'A repair derives its idempotency keys from its own request.',
+  },
+  {
+    name: 'started-job-forgotten',
+    rule: 'reruns: repaired failures',
+    breaks: 'A failed run does not remember the jobs that it has started.',
+  },
+  {
     name: 'repaired-run-rerun',
     rule: 'reruns: repaired failures',
     breaks: '`--skip-repaired` starts a rerun although another one has succeeded or is unfinished.',

@@ -1,4 +1,5 @@
 /** `skein runs rerun RUN…`: submits finished runs again. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { GitFacts, Json } from '../../core/cell/spec/types.ts';
 import { isLatest } from '../../core/cell/state/accessors.ts';
 import { shellQuote } from '../../core/text/shell-quote.ts';
@@ -20,7 +21,7 @@ import { defineCommand, type Session } from '../command.ts';
 import { oneLine } from '../output/format.ts';
 import { isHumanReadable, printOne } from '../output/output.ts';
 import type { AcceptedJson, RunJson } from '../../http/views/runs.ts';
-import { canResumeJob, isJob } from '../client/is-job.ts';
+import { isJob } from '../client/is-job.ts';
 import { newestFailures } from '../../core/lib/newest-failures.ts';
 import { formatCount } from '../../core/text/count.ts';
 import { isSkeinError, usageError } from '../../errors.ts';
@@ -28,13 +29,12 @@ import { withNamedRun } from '../client/names/named-run.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { SeveralRuns, type RunWrite } from './runs/several.ts';
 
-const JOB_NOTE =
-  "This rerun uses the job's old code, unless `skein trigger add --waiting` has replaced it, and skips `delay` and `debounce`. It gets a new `idempotencyKey`, and starts its own jobs again.";
-const RESUME_ADVICE = 'To use the current code, run `skein run FILE#TASK --resume RUN`.';
+const FULL_CLUSTER_WAIT_MS = 1000;
 
 const options = {
-  '--failed': 'Run only the modules that did not succeed',
-  '--skip-repaired': 'Skip a run if it or a rerun has succeeded, or if a rerun is unfinished',
+  '--failed': 'Run only the modules that did not succeed, unless the run is already repaired',
+  '--skip-repaired':
+    'Skip a run if it or a rerun has succeeded, or if a rerun is unfinished, even without --failed',
   '--module <name>': repeatable(
     'Run this module and its dependents again, as well as the modules that did not succeed (repeatable)',
   ),
@@ -58,8 +58,8 @@ export const rerun = defineCommand({
   summary: 'Submit a finished run again and follow it',
   details: [
     'The rerun is a new run with its own ID. By default all modules run again, unless they have a cached result. `--failed` and `--module` reuse the results of the modules that succeeded. A module that is named in `--module` always executes, and replaces its cached result.',
-    '`--failed` continues from the newest rerun of the run. It is refused if it could repeat an approved success, or an effectful module that has succeeded in another rerun or resume.',
-    'A rerun uses the pipeline and the files that were submitted with the original run. To use the current ones, run `skein run FILE --resume RUN`.',
+    '`--failed` continues from the newest rerun of the run, with the same idempotency keys. If a repair is unfinished or has succeeded, it starts nothing and follows that one. It is refused if it could repeat an approved success, or an effectful module that has succeeded in another rerun or resume.',
+    'A rerun uses the pipeline and the files that were submitted with the original run, but a job gets the deployed code of its task. To use the current ones, run `skein run FILE --resume RUN`.',
     'Files on a share are listed again. If they have changed, `--failed` and `--module` are refused.',
     'With `-p` or `--params-file`, all modules run with the new values. This requires a run that was submitted from a pipeline file.',
     'Several runs need `--detach`. If one cannot be rerun, the others still are.',
@@ -75,7 +75,7 @@ export const rerun = defineCommand({
     ['Run again with a different parameter', 'skein runs rerun 7f01 -p crf=18'],
     [
       'Repair the failed jobs of a task, once each',
-      'skein runs list --name mail --phase failed --limit 10000 -o name | xargs -r skein runs rerun --failed --skip-repaired --detach',
+      'skein runs list --name mail --phase failed --limit 100000 -o name | xargs -r skein runs rerun --failed --detach',
     ],
   ],
   options,
@@ -95,7 +95,7 @@ export const rerun = defineCommand({
   },
 });
 
-/** Returns the new run, or the reason why `--skip-repaired` has started none. */
+/** Returns the new run, or the reason why no repair is needed. */
 async function submitRerun(
   { write, flags }: RerunSession,
   target: RunWrite,
@@ -123,7 +123,8 @@ async function rerunOne(session: RerunSession, run: string): Promise<ExitCode> {
   const accepted = await submitRerun(session, { run }, await newParams(io, client, run, flags));
   if (typeof accepted === 'string') {
     line(io.stderr, `Skipped: ${oneLine(accepted)}.`);
-    return exitCodes.ok;
+    const repair = flags.detach || flags.skipRepaired ? undefined : await repairOf(client, run);
+    return repair === undefined ? exitCodes.ok : follow(session, repair, folder);
   }
   if (isHumanReadable(flags.output))
     for (const note of await originNotes(
@@ -135,12 +136,30 @@ async function rerunOne(session: RerunSession, run: string): Promise<ExitCode> {
   if (flags.failed === true || flags.module !== undefined)
     await (await import('./resume/rerun-effects.ts')).warnOfEffects(io, client, accepted.runId);
   if (flags.detach === true) return printDetached(io, client, accepted, flags);
-  const ending = await followRun(client, io, accepted.runId, followOptionsOf(flags));
-  return downloadAfter(io, client, ending, {
-    run: accepted.runId,
-    folder,
-    leftovers: flags.leftovers,
-  });
+  return follow(session, accepted.runId, folder);
+}
+
+async function follow(
+  { io, client, flags }: RerunSession,
+  run: string,
+  folder: Awaited<ReturnType<typeof outputDirectory>>,
+): Promise<ExitCode> {
+  const ending = await followRun(client, io, run, followOptionsOf(flags));
+  return downloadAfter(io, client, ending, { run, folder, leftovers: flags.leftovers });
+}
+
+/** Returns the ID of the repair that has made a rerun unnecessary, unless it has succeeded and expired. */
+async function repairOf(client: Client, run: string): Promise<string | undefined> {
+  const query = { consistency: 'strong' } as const;
+  const { repair } = await client.call('GET /api/v1/runs/{run}', { run, query });
+  // A repair that has failed in the meantime leaves the run as it was.
+  if (repair === undefined) return run;
+  try {
+    return (await client.call('GET /api/v1/runs/{run}', { run: repair.runId, query })).runId;
+  } catch (error) {
+    if (repair.hasSucceeded && isSkeinError(error, 'RUN_NOT_FOUND')) return undefined;
+    throw error;
+  }
 }
 
 async function rerunSeveral(session: RerunSession, names: readonly string[]): Promise<ExitCode> {
@@ -149,11 +168,26 @@ async function rerunSeveral(session: RerunSession, names: readonly string[]): Pr
   await outputDirectory(io, flags);
   const several = new SeveralRuns(session);
   const found = await several.find(names, 'only');
-  const runs = flags.skipRepaired === true ? newestFailures(found) : found;
+  const isRepair = flags.skipRepaired === true || (flags.failed === true && !flags.module);
+  const runs = isRepair ? newestFailures(found) : found;
   let started = 0;
   let skipped = found.length - runs.length;
+  let hasWaited = false;
+  /** A large repair fills the cluster, which accepts more reruns as the earlier ones finish. */
+  const submitWhenAccepted = async (target: RunWrite): Promise<AcceptedJson | string> => {
+    for (;;) {
+      try {
+        return await submitRerun(session, target);
+      } catch (error) {
+        if (!isSkeinError(error, 'LIMIT_EXCEEDED')) throw error;
+        if (!hasWaited) line(io.stderr, `Waiting: ${oneLine(error.message)}.`);
+        hasWaited = true;
+        await sleep(FULL_CLUSTER_WAIT_MS);
+      }
+    }
+  };
   await several.each(runs, async (target) => {
-    const accepted = await submitRerun(session, target);
+    const accepted = await submitWhenAccepted(target);
     if (typeof accepted === 'string') {
       skipped += 1;
       return;
@@ -177,11 +211,11 @@ async function originNotes(client: Client, run: string, named?: string): Promise
   const view = await client
     .call('GET /api/v1/runs/{run}', { run, query: { consistency: 'strong' } })
     .catch(() => undefined);
-  const origin = view && (await isJob(client, view)) ? jobNote(view) : originNote(run, view);
+  const origin = view && (await isJob(client, view)) ? [] : [originNote(run, view)];
   const base = view?.rerunOf ?? '';
   if (named === undefined || base === '' || isLatest(named) || base.startsWith(named.toLowerCase()))
-    return [origin];
-  return [`Continuing from run ${base.split('-')[0]}, the newest rerun of ${named}.`, origin];
+    return origin;
+  return [`Continuing from run ${base.split('-')[0]}, the newest rerun of ${named}.`, ...origin];
 }
 
 function originNote(runId: string, view: RunJson | undefined): string {
@@ -220,8 +254,4 @@ async function newParams(
   if (text === null) return given;
   const { uploadParamFiles: sentFiles } = await import('./rerun-files.ts');
   return sentFiles(io, client, text, given);
-}
-
-function jobNote(job: RunJson): string {
-  return canResumeJob(job) ? `${JOB_NOTE} ${RESUME_ADVICE}` : JOB_NOTE;
 }

@@ -275,11 +275,7 @@ function retryLines(run: RunJson, origin: SummaryOptions): string[] {
   if (trigger === undefined)
     return [`   Retry: ${rerun}`, `   Retry with changed files: ${resume}`];
   if (isJob && triggerUpdate === undefined && trigger.name === run.name)
-    return [
-      `   After an edit: ${REDEPLOY_TASKS}`,
-      `   Retry with the old code, or with that of \`trigger add --waiting\`: ${rerun}`,
-      `   Retry with the new code: ${resume}`,
-    ];
+    return [`   After an edit: ${REDEPLOY_TASKS}`, `   Retry: ${rerun}`];
   const update = oneLine(triggerUpdate ?? updateTriggerCommand(trigger.name, run.name, file));
   const test = `   Then test it: skein trigger run ${oneLine(shellQuote(trigger.name))}`;
   return [

@@ -298,10 +298,10 @@ export const vouchBodySchema = z
 
 export const rerunBodySchema = z
   .strictObject({
-    failedOnly: z
-      .boolean()
-      .exactOptional()
-      .meta({ description: 'Reuse the results of the modules that succeeded' }),
+    failedOnly: z.boolean().exactOptional().meta({
+      description:
+        'Reuse the results of the modules that succeeded, and keep the idempotency keys. Answers `RUN_REPAIRED` if a repair is unfinished or has succeeded',
+    }),
     modules: z.array(key).max(RERUN_MODULES_MAX).exactOptional().meta({
       description:
         'Rerun these modules and their dependents, as well as the modules that did not succeed. The named ones replace their cached results',

@@ -144,6 +144,8 @@ export interface FireRequest extends Pick<SubmitOptions, 'by' | 'isAbandoned'> {
   readonly spec?: RunSpec;
   /** Set if `spec` is just the stored run of a task with these settings. The job may then be stored. */
   readonly job?: JobSettings;
+  /** The ID of the run whose task starts the job. That run and its repairs start it only once. */
+  readonly parent?: string;
   /** A file that the trigger has seen is a duplicate. Its `runId` is '' if the run is forgotten. */
   readonly file?: SeenFile;
   /** In Unix milliseconds. After a restore, they decide whether the file's run is held. */

@@ -46,7 +46,7 @@ scenario('reruns', { size: 1, slots: 2 }, async (cluster, step) => {
     }
     repair('dee');
     await skein(0, 'run', file, '--resume', newest);
-    assert.match((await skein(6, ...failed)).stderr, /RUN_SUCCEEDED/);
+    assert.match((await skein(0, ...failed)).stderr, /^Skipped: .* has succeeded/m);
     assert.equal(readFileSync(sent, 'utf8'), 'ada\nbob\ncy\ndee\n');
   });
 

@@ -57,16 +57,17 @@ scenario('the options of jobs', { size: 3 }, async (cluster, step) => {
     assert.equal(await version(), 'second');
   });
 
-  await step('--waiting gives accepted jobs the new code, which they otherwise keep', async () => {
+  await step('accepted jobs get the new code, unless it is added with --no-waiting', async () => {
     cli('queue pause');
     const jobs = await Promise.all([1, 2].map(() => skein.trigger('version', 0, { unique: 'a' })));
     assert.equal(jobs[0]!.id, jobs[1]!.id);
+    writeFileSync(join(cwd, 'jobs.ts'), JOBS.replace('first', 'third'));
     assert.match(
-      deploy(JOBS.replace('first', 'third')),
-      /^version: 1 unfinished job keeps older code\. .* --waiting\.$/m,
+      cli('trigger add jobs.ts --all --no-waiting'),
+      /^version: 1 unfinished job keeps older code\.$/m,
     );
     assert.match(
-      cli('trigger add jobs.ts --all --waiting'),
+      cli('trigger add jobs.ts --all'),
       /^version: 1 unfinished job gets the new code\.$/m,
     );
     cli('queue resume');
@@ -115,7 +116,7 @@ scenario('the options of jobs', { size: 3 }, async (cluster, step) => {
   await step('a rerun starts at once, and keeps its mutex with another input', async () => {
     const job = await skein.trigger('version', 1, { delay: '1h', mutex: 'user' });
     await job.cancel();
-    assert.match(cli(`runs rerun ${job.id}`), /uses the job's old code/);
+    cli(`runs rerun ${job.id}`);
     cli(`runs rerun ${job.id} -p input=2`);
     const { modules } = await node.get<RunSpec>('/api/v1/runs/latest/spec');
     assert.deepEqual(modules[0]!.policy?.limits, [{ key: 'user', max: 1 }]);

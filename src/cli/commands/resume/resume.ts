@@ -36,7 +36,6 @@ import {
   type Overrides,
   type Verdict,
 } from '../../../pipeline/compile/partial-runs/resume-plan.ts';
-import { cancelledEffectsWarning } from './cancelled-effects.ts';
 import { checkEffects, checkpointLines, reportLines } from './report.ts';
 import { editedSources } from './edited-sources.ts';
 import { reuseLine } from './reuse-line.ts';
@@ -219,8 +218,6 @@ export class Resumption {
     const predicted = modules.length === 0 ? [] : await this.#predict(linked);
     for (const text of reportLines(verdicts, shortId, keeping, predicted)) this.#print(text);
     for (const text of checkpointLines(continued)) this.#print(text);
-    const warning = cancelledEffectsWarning(this.#view, this.#spec, spec);
-    if (warning !== undefined) this.#print(warning);
     return linked;
   }
 

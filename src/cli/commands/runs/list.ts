@@ -16,12 +16,13 @@ import { runTitle } from '../../../core/text/run-title.ts';
 import type { WaitingGroupJson } from '../../../http/views/queue.ts';
 import { userParamSummary } from '../../../core/text/generated-runs.ts';
 import type { Client, OperationInput } from '../../../client/client.ts';
-import { FINISHED_RUNS_MAX } from '../../../core/cell/spec/limits.ts';
 import { repairText } from '../../../core/text/waits.ts';
 import type { RunListJson } from '../../../http/views/run-lists.ts';
 
 /** The default of `--limit`. */
 const RUNS_LISTED = 20;
+/** The highest `--limit`. It covers all failed jobs that a cluster retains. */
+const RUNS_LISTED_MAX = 100_000;
 
 /** The width of the PARAMS column without `-o wide`. */
 const PARAMS_WIDTH = 48;
@@ -40,7 +41,7 @@ export const list = defineCommand({
     ...readOptions,
     '--limit <n>': {
       help: 'List at most this many runs',
-      parse: wholeNumber(1, FINISHED_RUNS_MAX),
+      parse: wholeNumber(1, RUNS_LISTED_MAX),
       default: RUNS_LISTED,
     },
     '--name <name>': 'Filter by pipeline name; `*` matches any characters',

@@ -69,6 +69,7 @@ export const unhashedRunFields: readonly (keyof RunRest)[] = [
   'unique',
   'jobLimits',
   'repairs',
+  'continuedKeys',
   'isFailedJob',
   'hasAffectedBase',
   'waitsInOrder',

@@ -16,6 +16,7 @@ export function encodeStoredRun(run: RunSpec): string {
     omitsFailedItems: _omitsFailedItems,
     isDeliveredPush: _isDeliveredPush,
     repairs: _repairs,
+    continuedKeys: _continuedKeys,
     ...spec
   } = run;
   return JSON.stringify(runToCompletion((slice) => encodeSpecInSlices(spec, false, slice)));

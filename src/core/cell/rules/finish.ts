@@ -26,7 +26,7 @@ import {
 import { clip, dropClaim, editModule, editRun, setOutcome, setPhase } from '../state/mutate.ts';
 import { liveFences, moduleName, specOf } from '../state/accessors.ts';
 import { pauseOfRun } from '../state/requests/facts.ts';
-import { appendItems, countItems, expansionOf, itemsOf } from '../state/foreach.ts';
+import { appendItems, countItems, expansionOf, itemsOf, producersOf } from '../state/foreach.ts';
 import { leaveGroup, waitsForTurn } from '../state/scheduling/groups.ts';
 import { notifyRunEnded } from '../../../features/notifications/core/causes.ts';
 import { oweFinalStatus } from '../../../features/notifications/core/statuses.ts';
@@ -82,6 +82,8 @@ import { earlyNeeds, independentNeeds } from '../spec/lists/independent-rows.ts'
 import { dependentRows, earlyDependents } from '../state/lists/row-waits.ts';
 import { withMissingRows } from './endings/missing-rows.ts';
 import { recordRepair } from '../state/requests/repairs.ts';
+import { forgetStartedJobs } from '../state/requests/started-jobs.ts';
+import { supports } from '../spec/level.ts';
 
 export function moduleEvent(state: CellState, module: ModuleRecord): CellEvent {
   return {
@@ -502,7 +504,7 @@ function gathered(state: CellState, { startedAt }: ModuleRecord): Outcome {
 
 /**
  * Handles the end of an item. The last item ends its `foreach` module. With `fail-fast`, the first
- * failure cancels the other items.
+ * failure cancels the other items, except for effects that have started.
  */
 function itemEnded(state: CellState, item: ModuleRecord, events: CellEvent[]): void {
   const { run, phase } = item;
@@ -520,9 +522,16 @@ function itemEnded(state: CellState, item: ModuleRecord, events: CellEvent[]): v
   ) {
     const note = sentence('failFast', { module: titleInLog(item) });
     for (const other of itemsOf(run, expansion))
-      if (!isFinal(other.phase)) cancelModule(state, other, note, events);
+      if (!isFinal(other.phase) && !isStartedEffect(state, other))
+        cancelModule(state, other, note, events);
   }
   endListIfDone(state, template, events);
+}
+
+/** Whether `fail-fast` lets a module or item finish, because stopping it could leave half an effect. */
+function isStartedEffect({ level }: CellState, module: ModuleRecord): boolean {
+  const hasStarted = module.attempt > 0 && !isFinal(module.phase);
+  return hasStarted && specOf(module).effectful && supports(level, 'startedEffectsFinish');
 }
 
 /**
@@ -545,6 +554,8 @@ function endListIfDone(state: CellState, template: ModuleRecord, events: CellEve
     setOutcome(state, template, ownFailure(NODE_UNAVAILABLE, unreached), 0);
     return endModule(state, template, 'failed', unreached, events);
   }
+  const stopped = expansion.failed === 0 ? stoppedItem(state, template) : undefined;
+  if (stopped !== undefined) return endModule(state, template, 'cancelled', stopped.note, events);
   if (expansion.failed === 0) {
     setOutcome(state, template, gathered(state, template), 0);
     return endModule(state, template, 'succeeded', skippedNodesNote(run, expansion), events);
@@ -554,6 +565,15 @@ function endListIfDone(state: CellState, template: ModuleRecord, events: CellEve
   const message = failuresText(first, expansion.failed);
   setOutcome(state, template, ownFailure('MODULE_FOREACH', message), 0);
   endModule(state, template, 'failed', message, events);
+}
+
+/** Returns an item that `cancelTogether` has cancelled while it let others finish. */
+function stoppedItem({ level }: CellState, template: ModuleRecord): ModuleRecord | undefined {
+  const { effectful, together } = specOf(template);
+  if (!effectful || together === undefined || !supports(level, 'startedEffectsFinish'))
+    return undefined;
+  const items = itemsOf(template.run, template.run.expansions.get(template.index)!);
+  return items.find(({ phase }) => phase === 'cancelled');
 }
 
 /**
@@ -693,7 +713,7 @@ function cancelModule(
 
 /**
  * Cancels the modules that share a fail-fast group (`together`) with a failed module, except for
- * clean-up modules.
+ * clean-up modules and effects that have started.
  */
 function cancelTogether(state: CellState, failed: ModuleRecord, events: CellEvent[]): void {
   const { together } = specOf(failed);
@@ -705,6 +725,13 @@ function cancelTogether(state: CellState, failed: ModuleRecord, events: CellEven
     const { together: other, condition } = specOf(module);
     const isBound = other?.some((name) => together.includes(name)) === true;
     if (!isBound || ((condition?.under ?? 0) & CANCELLED) !== 0) continue;
+    const producers = producersOf(failed.run, module.index);
+    if (producers.some((one) => isStartedEffect(state, one))) {
+      for (const item of producers)
+        if (!isFinal(item.phase) && !isStartedEffect(state, item))
+          cancelModule(state, item, note, events);
+      continue;
+    }
     endItems(state, module, 'cancelled', note, events);
     stopClaims(state, module, events);
     // A module that never started is skipped rather than cancelled, because it needs no clean-up.
@@ -781,6 +808,7 @@ function endRun(
     recordResult(state, run);
     oweFinalStatus(state, run);
     recordRepair(state, run);
+    forgetStartedJobs(state, run);
   }
   if (state.merging !== run) notifyRunEnded(state, run);
   if (run.flow !== null) forgetFlow(run);

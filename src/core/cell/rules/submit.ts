@@ -63,7 +63,8 @@ import { repeatProblem } from '../../../features/triggers/core/occasions/stand-i
 import { indexLiveRun } from '../state/scheduling/live-runs.ts';
 import { replaceDelayed } from './requests/debounce.ts';
 import { joinUnfinishedJob } from './requests/unique.ts';
-import { withRepairs } from '../state/requests/repairs.ts';
+import { unlessRepaired, withRepairs } from '../state/requests/repairs.ts';
+import { withKeysOfResume } from './rerun/continued-keys.ts';
 
 /** A new run that is not part of the state yet, or the reason why it is refused. */
 export type PreparedRun = RunRecord | SpecProblem;
@@ -128,13 +129,18 @@ function* prepareSpec(
   const before = spec.resumes && findRun(state, spec.resumes.run);
   const unrepeatable = before && (repeatProblem(before) ?? resumeProblem(before));
   if (unrepeatable !== undefined) return unrepeatable;
+  const keyed = yield* withKeysOfResume(state, spec, requestKey, before, slice);
   return yield* newRunInSlices(
     {
       home: { cell: state.cellId, number: runOfEntry(index) },
       number: runOfEntry(index),
       spec: withAlignedValues(
         state.level,
-        withOccasion(state, withRepairs(state, withDueTime(spec, agreedWall), before), before),
+        withOccasion(
+          state,
+          withRepairs(state, withDueTime(keyed, agreedWall), unlessRepaired(state, before)),
+          before,
+        ),
       ),
       requestKey,
       at: timeAfter(state, now),

@@ -222,6 +222,7 @@ const REDUCER_TABLES = [
   'burstSummaries',
   'expiredResults',
   'repairedRuns',
+  'startedJobs',
   'droppedFailures',
 ];
 

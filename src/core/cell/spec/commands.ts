@@ -34,6 +34,7 @@ import {
 } from '../../../records/history.ts';
 import { imagePins } from '../../../records/image-pin.ts';
 import {
+  added,
   choice,
   flag,
   list,
@@ -83,6 +84,9 @@ const session = whole<SessionId>(0, Number.MAX_SAFE_INTEGER);
 const write = trailing(name);
 /** The audit entry of a client's write. It is recorded if, and only if, the write is applied. */
 const audit = trailing(change);
+/** The ID of the run whose task starts the job. */
+const parent = added(11, text(WIRE_NAME_LENGTH_MAX, 1));
+
 /** Gives the run idempotency keys that are derived from its ID. Only a stored log has it. */
 const legacyKeys = trailing(flag);
 /** Who started a run. It is not part of the run's specification or of any key. */
@@ -681,10 +685,18 @@ export const commands = {
       job,
       /** The job is stored as a record if the cluster has at least this many unfinished runs. */
       storeFrom: trailing(count),
+      parent,
     },
     request: {
       position: 15,
-      fields: { ...fireFields, by, fileTimes: trailing(fileTimes), push: trailing(pushedRef), job },
+      fields: {
+        ...fireFields,
+        by,
+        fileTimes: trailing(fileTimes),
+        push: trailing(pushedRef),
+        job,
+        parent,
+      },
     },
   },
   /** Makes a trigger forget files that a node has found to be deleted. */

@@ -31,6 +31,12 @@ export const featureLevels = {
   schedulesBesideJobs: 11,
   /** Triggers keep keys without `keep-keys`, and `cancelJobs` keeps those of stored jobs. */
   keysKeptByDefault: 11,
+  /** A repair has `continuedKeys`, and the table `startedJobs` is written. */
+  continuedRepairs: 11,
+  /** `fail-fast` lets the effectful modules and items that have started finish. */
+  startedEffectsFinish: 11,
+  /** A task's new code is accepted although its unfinished jobs require another platform. */
+  deployedToOtherPlatform: 11,
 } satisfies Record<string, number>;
 
 type Feature = keyof typeof featureLevels;

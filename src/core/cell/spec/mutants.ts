@@ -134,6 +134,8 @@ export type CellMutant =
   | 'task-pause-ignored'
   | 'repaired-run-rerun'
   | 'repair-not-recorded'
+  | 'repair-gets-new-key'
+  | 'started-job-forgotten'
   | 'promoted-job-stays'
   | 'promoted-job-lost'
   | 'stored-job-not-merged'

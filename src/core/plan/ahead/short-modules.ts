@@ -14,6 +14,7 @@ import {
   SHORT_MODULE_MS_MAX,
 } from '../limits.ts';
 import { kindOfModule } from '../module-kinds.ts';
+import type { ModuleSpec } from '../../cell/spec/types.ts';
 
 /** The average time for which modules of one kind have held their slots, as of the time `at`. */
 interface Measurement {
@@ -61,6 +62,7 @@ export class ShortModules {
       !hasDependents(module) &&
       specOf(module).affinity === undefined &&
       mayQueue(module) &&
+      !isFailFastEffect(specOf(module)) &&
       this.durationMs(state, module) !== undefined
     );
   }
@@ -95,4 +97,9 @@ export function shortMsMax(module: ModuleRecord): number {
  */
 export function hasDependents({ run, index, item }: ModuleRecord): boolean {
   return item === -1 && run.childStart[index + 1]! > run.childStart[index]!;
+}
+
+/** `fail-fast` must know whether an effect has started, and the log learns that late of a queued claim. */
+function isFailFastEffect({ effectful, foreach, together }: ModuleSpec): boolean {
+  return effectful && (foreach?.failFast === true || together !== undefined);
 }

@@ -31,6 +31,7 @@ import {
 import { causesOf, nextSentence } from './trigger-text.ts';
 import { isOtherProject, projectOf } from './project.ts';
 import type { Json } from '../../../records/json.ts';
+import { submittedTaskOf } from '../../../core/cell/spec/submitted-task.ts';
 
 type AddSession = Session<typeof writeOptions> & {
   readonly flags: AddFlags & { readonly waiting?: boolean | undefined };
@@ -109,7 +110,7 @@ function notesOf(
   added: TriggerJson,
 ): string[] {
   if (before === undefined) return [];
-  return [...changeNotes(before, added), ...olderJobNotes(added, flags.waiting === true)];
+  return [...changeNotes(before, added), ...olderJobNotes(added, flags.waiting !== false)];
 }
 
 async function prepare(
@@ -165,6 +166,8 @@ function register(
     file === '-'
       ? undefined
       : resolve(io.cwd, pipeline.origin.file).slice(-TRIGGER_PATH_LENGTH_MAX);
-  const body = { name, id, ...registration, path, project, ...(waiting === true && { waiting }) };
+  // The default is sent too, because a node of 0.7.0 has the other one.
+  const isTask = submittedTaskOf(registration.spec) !== undefined;
+  const body = { name, id, ...registration, path, project, waiting: waiting ?? isTask };
   return write('POST /api/v1/triggers', { body });
 }

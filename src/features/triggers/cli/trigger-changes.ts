@@ -78,7 +78,7 @@ export function olderJobNotes({ olderJobs }: TriggerJson, isWaiting: boolean): s
     ...notes,
     isWaiting
       ? `${jobs(kept, 'keep')} older code. A job cannot be updated if its tasks, their dependencies, input files or platform have changed, if it reads a share or a remote \`source\`, if it was resumed, or if its settings do not allow the new code.`
-      : `${jobs(kept, 'keep')} older code. To update ${pluralize(kept, 'it', 'them')} too, repeat this command with --waiting.`,
+      : `${jobs(kept, 'keep')} older code.`,
   ];
 }
 

@@ -43,14 +43,15 @@ const add = defineCommand({
     ['Register a pipeline', 'skein trigger add backup.yaml'],
     ['Register it twice', 'skein trigger add backup.yaml --name photos -p path=/srv/photos'],
     ['Deploy all tasks of a file', 'skein trigger add jobs.ts --all'],
-    ['Fix the jobs that are already waiting', 'skein trigger add jobs.ts --all --waiting'],
+    ['Let accepted jobs keep their code', 'skein trigger add jobs.ts --all --no-waiting'],
     ['Follow a repository', 'skein trigger add --repo https://github.com/team/app.git'],
   ],
   options: {
     '--name <name>':
       "Set the trigger's name; the default is that of the pipeline or the repository",
     '--all': 'Add each task that a TypeScript file exports, under its own name',
-    '--waiting': "Give a task's new code to its unfinished jobs too, and to reruns",
+    '--waiting': "Give a task's new code to its unfinished jobs and to reruns; this is the default",
+    '--no-waiting': "Let a task's accepted jobs and their reruns keep their code",
     '--id <id>': 'Select the trigger to update, if a merge left several with the same name',
     '--skip-unplaceable':
       'Skip the modules and matrix items that no node of the cluster can run now, instead of waiting',

@@ -30,7 +30,7 @@ import { fitOf } from '../../../core/cell/spec/record-check.ts';
 import { ok, refuse, type Applied, type Reply } from '../../../core/cell/spec/reply.ts';
 import { specProblem } from '../../../core/cell/spec/run-spec.ts';
 import { sentence } from '../../../core/cell/spec/sentences.ts';
-import { cancelledFor } from '../../../core/cell/state/accessors.ts';
+import { cancelledFor, findRun } from '../../../core/cell/state/accessors.ts';
 import type { Origin } from '../../../core/cell/state/lineage/lineage-state.ts';
 import {
   isInTransit,
@@ -88,6 +88,7 @@ import { answerForKeptKey, keepKey } from './keep-keys.ts';
 import { countBesideKept, keepDelivery, keepsDeliveries } from './kept-deliveries.ts';
 import { failDelivery } from './problem-runs.ts';
 import { supports } from '../../../core/cell/spec/level.ts';
+import { rememberJob, startedJob } from '../../../core/cell/state/requests/started-jobs.ts';
 
 const isSeenFile = fitOf(seenFile);
 
@@ -106,6 +107,8 @@ export interface Fire extends CommandOf<'fire'> {
 
 export function fire(state: CellState, command: Fire): Applied {
   const { name, row: id, file } = command;
+  const parent = command.parent === undefined ? undefined : findRun(state, command.parent);
+  if (parent !== undefined) return fireForTask(state, command, parent);
   if (file === undefined || triggerRow(state, name, id) === undefined)
     return fireOccasion(state, command);
   if (!isSeenFile(file)) return only(refuse('REQUEST_INVALID', 'the file is not valid'));
@@ -119,6 +122,16 @@ export function fire(state: CellState, command: Fire): Applied {
   const applied = fireOccasion(state, command);
   if (applied.reply.type === 'run' && !mutant(state.hooks, 'seen-file-not-recorded'))
     rememberFile(state, id, file);
+  return applied;
+}
+
+/** Starts a job for a task, unless its run or one that this repairs has already started it. */
+function fireForTask(state: CellState, command: Fire, parent: RunRecord): Applied {
+  const key = occasionKey(command.row, command.kind, command.occasion);
+  const runId = startedJob(state, parent, key);
+  if (runId !== undefined) return only({ type: 'run', run: 0, runId, duplicate: true });
+  const applied = fireOccasion(state, command);
+  if (applied.reply.type === 'run') rememberJob(state, parent, key, applied.reply.runId);
   return applied;
 }
 

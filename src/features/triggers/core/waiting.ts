@@ -21,6 +21,7 @@ import { runOfJob, specOfJob, taskRunOf } from '../../../core/cell/backlog/job-r
 import { fenceAt } from '../../../core/cell/state/lineage/lineage.ts';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
+import { supports } from '../../../core/cell/spec/level.ts';
 
 /** Returns why a version cannot be added with `--waiting`, if there is a reason. */
 export function waitingProblem(
@@ -30,11 +31,11 @@ export function waitingProblem(
 ): string | undefined {
   if (submittedTaskOf(spec) === undefined)
     return `--waiting applies only to tasks, but ${spec.name} is a pipeline; add it without that flag`;
-  if (before === undefined) return undefined;
+  if (before === undefined || supports(state.level, 'deployedToOtherPlatform')) return undefined;
   if (!state.liveByLabel.has(`trigger ${before.id}`) && state.backlog.countOf(before.id) === 0)
     return undefined;
   if (!needsOtherPlatform(storedRunOf(before), spec)) return undefined;
-  return `the new code of ${spec.name} has native packages for another platform than its unfinished jobs require; add it without --waiting, or when they have finished`;
+  return `the new code of ${spec.name} has native packages for another platform than its unfinished jobs require; add it with --no-waiting, or when they have finished`;
 }
 
 /**

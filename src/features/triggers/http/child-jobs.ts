@@ -58,7 +58,14 @@ export async function startChildJob(
         ...identity,
         actor: actorOf(identity, `run ${parentRunId}`, services.node),
       };
-      const request = { trigger, body, caller, requestKey, isAbandoned: hasEnded };
+      const request = {
+        trigger,
+        body,
+        caller,
+        requestKey,
+        isAbandoned: hasEnded,
+        parent: parentRunId,
+      };
       return (await runByHand(services, request)).runId;
     } catch (error) {
       if (!isSkeinError(error) || !isWorthRepeating(error)) throw error;

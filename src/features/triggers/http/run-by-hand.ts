@@ -41,7 +41,7 @@ export interface RunServices {
   readonly secretOf?: SecretReader | undefined;
 }
 
-interface RunRequest extends Pick<Changes, 'plainParams'> {
+interface RunRequest extends Pick<Changes, 'plainParams'>, Pick<FireRequest, 'parent'> {
   /** The trigger, or its name or ID. */
   readonly trigger: TriggerToStart | string;
   readonly body: z.infer<typeof runBodySchema>;
@@ -53,7 +53,7 @@ interface RunRequest extends Pick<Changes, 'plainParams'> {
 
 export async function runByHand(
   { triggers, blobs, secretOf }: RunServices,
-  { trigger: named, body, plainParams, caller, requestKey, isAbandoned }: RunRequest,
+  { trigger: named, body, plainParams, caller, requestKey, isAbandoned, parent }: RunRequest,
 ): Promise<{ readonly runId: RunId; readonly duplicate: boolean; readonly task?: string }> {
   const trigger = typeof named === 'string' ? await triggerToStart(triggers, named) : named;
   const options = jobFields(body ?? {});
@@ -79,7 +79,7 @@ export async function runByHand(
         triggers,
         blobs,
         trigger,
-        { occasion, ...sender, expectedVersion },
+        { occasion, ...sender, expectedVersion, ...(parent !== undefined && { parent }) },
         { params: given, options, plainParams, secretOf },
       );
   if (answer.outcome === 'skipped')

@@ -69,7 +69,8 @@ const addBodySchema = z
           'The marks by which `skein trigger add` recognises the project of the pipeline file',
       }),
     waiting: z.boolean().exactOptional().meta({
-      description: 'Gives the new code of a task to its unfinished jobs too, and to reruns',
+      description:
+        'Gives the new code of a task to its unfinished jobs too, and to reruns. The default is true for a task',
     }),
     spec: runSpecSchema,
     on: (schemaOf(triggerSettings, json) as z.ZodType<TriggerSettings>)
@@ -287,7 +288,7 @@ export const triggerOperations = [
       const options = {
         ...write,
         ...(id !== undefined && { id }),
-        ...(body.waiting === true && { waiting: true }),
+        ...(body.waiting !== undefined && { waiting: body.waiting }),
         ...(expectedVersion !== undefined && { expectedVersion: expectedVersion ?? '' }),
       };
       const triggers = api.triggers;

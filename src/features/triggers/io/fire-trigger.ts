@@ -16,7 +16,7 @@ import { isCheckedEachRun } from '../core/outline.ts';
 /** How often an occasion is compiled again because the trigger was updated meanwhile. */
 const RETRIES_MAX = 2;
 
-interface Request extends Pick<FireRequest, 'occasion' | 'by' | 'isAbandoned'> {
+interface Request extends Pick<FireRequest, 'occasion' | 'by' | 'isAbandoned' | 'parent'> {
   /** The version of the trigger that the user has seen. By default, the current one runs. */
   readonly expectedVersion?: string | undefined;
 }

@@ -40,6 +40,7 @@ import type { NodeRuntime } from '../../../runtime/node-runtime.ts';
 import { RepositoryApi } from '../../repositories/runtime/repository-api.ts';
 import { encodeRun, tooLarge } from './encode-run.ts';
 import { skipMessage } from './views.ts';
+import { submittedTaskOf } from '../../../core/cell/spec/submitted-task.ts';
 
 type Write = Extract<ClientRequest, { type: 'trigger' }>;
 
@@ -57,7 +58,12 @@ export class RuntimeTriggerApi implements TriggerApi {
   async put(
     name: string,
     definition: TriggerDefinition,
-    { id: row = '', expectedVersion, waiting = false, ...options }: PutTriggerOptions = {},
+    {
+      id: row = '',
+      expectedVersion,
+      waiting = submittedTaskOf(definition.spec) !== undefined,
+      ...options
+    }: PutTriggerOptions = {},
   ): Promise<TriggerView> {
     const value = encodeDefinition(
       name,
@@ -187,6 +193,7 @@ export class RuntimeTriggerApi implements TriggerApi {
       ...(fileTimes && { fileTimes }),
       ...(push && { push }),
       ...(job && { job }),
+      ...(request.parent !== undefined && { parent: request.parent }),
     };
     return answerOf(await this.#request(fire, request, spec));
   }

@@ -4,6 +4,7 @@ import { moduleName, specOf } from '../../../core/cell/state/accessors.ts';
 import { producersOf } from '../../../core/cell/state/foreach.ts';
 import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
 import type { Slice } from '../../../core/lib/slice.ts';
+import { repeatedRerunRefusal } from './asked-again.ts';
 import { successesBehindFailures } from './behind-failures.ts';
 import { hasFailures, newestFirst, othersOf, reachable, type Member } from './chain.ts';
 import { effectsOf } from './effects.ts';
@@ -117,6 +118,7 @@ function* stepFrom(
   slice: Slice,
 ): Generator<undefined, NextStep | undefined> {
   const run = member.run!;
+  if (repeatedRerunRefusal(state, run) !== undefined) return undefined;
   const own = yield* index.specOf(run);
   const successes = yield* successesBehindFailures(run, own, 'all', slice);
   const reuse = Array.from(successes.values(), (success) => specOf(success).name);

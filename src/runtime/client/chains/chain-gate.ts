@@ -16,8 +16,8 @@ import type { Leader } from '../../leader/leader.ts';
 import { inTurns } from '../../turns.ts';
 import { baseOfRerun, mayHaveCreated, resumeRefusal } from './continuations.ts';
 import { resumingSpec } from './resuming-spec.ts';
-import { refuse } from '../../../core/cell/spec/reply.ts';
-import { repairedProblem } from '../../../core/cell/state/requests/repairs.ts';
+import { repairOf } from '../../../core/cell/state/requests/repairs.ts';
+import { repairedRefusal, repeatedRerunRefusal, repeatedResumeRefusal } from './asked-again.ts';
 
 type Request = Extract<ClientRequest, { type: 'rerun' | 'submit' }>;
 type Done = (reply: Reply | undefined) => void;
@@ -89,18 +89,22 @@ export function* decide(
   // An explicit rerun is not checked, but the requests behind it must see its run.
   if (isExplicit(request)) return request;
   const stored = answerForKey(state, request.requestKey);
-  if (request.type === 'submit')
-    return (
-      (stored === undefined ? yield* resumeRefusal(state, spec!, slice) : undefined) ?? request
-    );
+  if (request.type === 'submit') {
+    if (stored !== undefined) return request;
+    const refusal = yield* resumeRefusal(state, spec!, slice);
+    return refusal ?? (yield* repeatedResumeRefusal(state, spec!, slice)) ?? request;
+  }
   const named = state.runs.get(request.run);
   if (named === undefined) return request;
   if (stored === undefined) {
-    // The reducer checks this again. Here it keeps a repaired run from being refused for its effects.
-    const repaired = request.skipRepaired === true ? repairedProblem(state, named) : undefined;
-    if (repaired !== undefined) return refuse(repaired.code, repaired.message);
+    // This comes first, so that a repaired run is not refused for its effects.
+    const repaired = (request.skipRepaired ? repairedRefusal : repeatedRerunRefusal)(state, named);
+    if (repaired !== undefined) return repaired;
     const base = yield* baseOfRerun(state, named, slice);
-    return 'type' in base ? base : { ...request, run: base.number };
+    if ('type' in base) return base;
+    // The reducer checks again, because an earlier leader may have appended a repair too.
+    const isOpen = base.phase !== 'succeeded' && repairOf(state, base) === undefined;
+    return { ...request, run: base.number, ...(isOpen && { skipRepaired: true }) };
   }
   // A repeated request must name the run that it continued from, or it would count as other work.
   const run = stored.type === 'run' ? state.runs.get(stored.run) : undefined;

@@ -15,6 +15,8 @@ import { obstacleOf } from './obstacles.ts';
 import { effectsOfRerun, effectsOfResume } from './open-effects.ts';
 import { refusalOf } from './refusals.ts';
 import { RunIndex } from './run-index.ts';
+import { repairOf } from '../../../core/cell/state/requests/repairs.ts';
+import { isDelay } from '../../../core/cell/waits/status.ts';
 
 /**
  * Returns the run whose failed modules `rerun --failed` of `named` runs, or a refusal. The reducer
@@ -26,7 +28,7 @@ export function* baseOfRerun(
   slice: Slice,
 ): Generator<undefined, RunRecord | Reply> {
   if (!isRunFinal(named.phase)) return liveRefusal(named, 'rerun') ?? named;
-  if (!canRerun(named)) return named;
+  if (!canRerun(named) || isPlainFailedJob(state, named)) return named;
   const member = yield* memberOf(state, named, slice);
   if (isAlone(state, member) && !hasEffects(named.spec)) return named;
   const index = new RunIndex(state, slice);
@@ -97,6 +99,25 @@ function liveRefusal(run: RunRecord, verb: string): Reply | undefined {
   if (!hasEffects(run.spec)) return undefined;
   const message = `run ${run.shortId} has not finished yet; only finished runs can be ${verb}`;
   return refuse('RUN_LIVE', message);
+}
+
+/**
+ * Whether a run is the last failure of a job with a single task, so that no run of its chain has a
+ * result. Finding a chain reads all runs, which would be too slow for the failures of an outage.
+ */
+function isPlainFailedJob(state: CellState, run: RunRecord): boolean {
+  const { spec, modules, requestKey } = run;
+  const tasks = modules.filter((module) => !isDelay(module));
+  return (
+    spec.trigger !== undefined &&
+    spec.resumes === undefined &&
+    tasks.length === 1 &&
+    tasks[0]!.phase === 'failed' &&
+    repairOf(state, run) === undefined &&
+    !state.tables.runReruns.rows.has(requestKey) &&
+    state.runsByKey.get(requestKey)?.length === 1 &&
+    state.lineage.divergedCells.size === 0
+  );
 }
 
 function canRerun(run: RunRecord): boolean {

@@ -106,7 +106,7 @@ test('a full table forgets only the failures that have expired', () => {
   cell.rerun(job, succeeded());
   const { rows } = cell.state.tables.repairedRuns;
   const [row] = rows.values();
-  while (rows.size < tables.repairedRuns.keysMax) rows.set(`expired ${rows.size}`, row!);
+  while (rows.size < tables.repairedRuns.keysMax + 999) rows.set(`expired ${rows.size}`, row!);
   cell.rerun(cell.failedJob(), succeeded());
   assert.equal(rows.size, 2);
   assert.equal(cell.tryRerun(job), 'RUN_REPAIRED');

@@ -228,16 +228,15 @@ test('a late result of the old code counts, but is not cached for the new code',
   assert.equal(cell.assign(cell.start()), 'fix');
 });
 
-test('the flag is refused for a pipeline and for another platform', () => {
+test('the flag is refused for a pipeline, and a job keeps its code beside that of another platform', () => {
   const cell = new TaskCell(task('bug'));
-  cell.start();
+  const job = cell.start();
+  const refusal = cell.apply(put(spec([module('a')]), '--waiting'));
+  assert.match(JSON.stringify(refusal), /--waiting applies only to tasks/);
   const native = { packages: ['sharp'], os: 'linux', arch: 'arm64', tools: {} };
   const npmPackages = { bundle: 'fix', parts: [], names: ['sharp'], native };
-  for (const [run, message] of [
-    [spec([module('a')]), /--waiting applies only to tasks/],
-    [task('fix', { npmPackages }), /another platform/],
-  ] as const)
-    assert.match(JSON.stringify(cell.apply(put(run, '--waiting'))), message);
+  cell.deploy(task('fix', { npmPackages }), '--waiting');
+  assert.equal(cell.assign(job), 'bug');
 });
 
 test('a job is not updated if one of its modules would keep the older code', () => {

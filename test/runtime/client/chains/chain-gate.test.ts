@@ -33,7 +33,10 @@ for (const form of FORMS) {
     const last = chain.failed(second);
     assert.deepEqual(chain.finish(last), items(3));
     for (const run of [first, second])
-      assert.throws(() => chain.failed(run), RegExp(`RUN_SUCCEEDED: .* run ${chain.id(last)} has`));
+      assert.throws(
+        () => chain.failed(run),
+        RegExp(`RUN_REPAIRED: .* as ${chain.id(last)}, which has succeeded`),
+      );
   });
 
   test(`a resume is refused after a later run has executed an effect, in the ${form} form`, () => {
@@ -69,8 +72,11 @@ test('a run in progress blocks the others, but its own request finds it again', 
   const first = chain.ended(chain.submit(effects), 'b', 'c');
   const second = chain.ended(chain.failed(first), 'c');
   const third = chain.failed(first, 'key');
-  for (const again of [() => chain.failed(second), () => chain.resume(first, effects, [0])])
-    assert.throws(again, RegExp(`RUN_LIVE: run ${chain.id(third)} `));
+  assert.throws(() => chain.failed(second), RegExp(`RUN_REPAIRED: .* as ${chain.id(third)}, `));
+  assert.throws(
+    () => chain.resume(first, effects, [0]),
+    RegExp(`RUN_LIVE: run ${chain.id(third)} `),
+  );
   assert.equal(chain.failed(first, 'key'), third);
   const resumed = chain.resume(chain.ended(third, 'c'), effects, [0, 1], { requestKey: 'other' });
   assert.equal(chain.resume(third, effects, [0, 1], { requestKey: 'other' }), resumed);
@@ -172,7 +178,7 @@ test('an explicit rerun is never refused, and its failures can be rerun', () => 
   chain.finish(chain.failed(first));
   const whole = chain.explicit(first);
   assert.deepEqual(chain.finish(whole, 'a', 'b'), ['a', 'b', 'c']);
-  assert.throws(() => chain.failed(first), RegExp(`runs rerun ${chain.id(whole)} --failed`));
+  assert.throws(() => chain.failed(first), /RUN_REPAIRED/);
   assert.deepEqual(chain.finish(chain.failed(whole)), ['a', 'b']);
   assert.deepEqual(chain.finish(chain.explicit(first, 0)), ['a', 'b', 'c']);
 });
@@ -186,17 +192,31 @@ test('a resume may repeat the modules that it names, and its failures can be rer
   assert.deepEqual(chain.finish(chain.failed(resumed)), ['b']);
 });
 
-test('a pipeline without effects is never refused', () => {
+test('asking again starts nothing while a repair is unfinished or has succeeded', () => {
   const chain = new Chain();
   const modules = [module('a'), module('b')];
   const first = chain.ended(chain.submit(modules), 'a', 'b');
-  const [second, concurrent] = [chain.failed(first), chain.failed(first)];
-  for (const run of [second, concurrent]) chain.finish(run, 'b');
+  const refusesBoth = (): void => {
+    assert.throws(() => chain.failed(first), /RUN_REPAIRED/);
+    assert.throws(() => chain.resume(first, modules, []), /RUN_REPAIRED/);
+  };
+  const second = chain.failed(first);
+  refusesBoth();
+  chain.finish(second, 'b');
   const third = chain.failed(first);
   assert.deepEqual(chain.finish(third), ['b']);
+  refusesBoth();
   chain.cell.apply({ type: 'remove', run: third });
-  chain.finish(chain.resume(first, modules, []));
-  assert.deepEqual(chain.finish(chain.failed(first)), ['b']);
+  refusesBoth();
+  chain.finish(chain.resume(first, modules, [], { repeated: [0] }));
+  chain.finish(chain.resume(first, [...modules, module('c')], []));
+});
+
+test('a resume of some modules leaves the others to be repaired', () => {
+  const chain = new Chain();
+  const modules = [module('a'), module('b')];
+  const first = chain.ended(chain.submit(modules), 'a', 'b');
+  chain.finish(chain.resume(first, modules.slice(0, 1), []));
   assert.deepEqual(chain.finish(chain.failed(first)), ['a', 'b']);
 });
 
@@ -220,7 +240,7 @@ test('a module behind an approval succeeds once, with or without named approvers
     chain.finish(chain.failed(chain.ended(first, 'deploy')), 'check');
     assert.throws(() => chain.resume(first, modules, [0]), /deploy has already succeeded/);
     assert.deepEqual(chain.finish(chain.failed(first)), ['check']);
-    assert.throws(() => chain.failed(first), /RUN_SUCCEEDED/);
+    assert.throws(() => chain.failed(first), /RUN_REPAIRED/);
   }
 });
 
@@ -331,7 +351,8 @@ test('--failed does not repeat a success that follows a failure', () => {
     chain.cell.apply({ type: 'answer', run: first, verb: 'approve', name: 'gate', values: {}, by });
     const second = chain.ended(chain.failed(chain.ended(first, 'lint', 'deploy')), 'lint');
     const advice = RegExp(`--resume ${chain.id(second)} --reuse deploy`);
-    for (const run of [first, second]) assert.throws(() => chain.failed(run), advice);
+    assert.throws(() => chain.failed(first), /RUN_REPAIRED/);
+    assert.throws(() => chain.failed(second), advice);
     if (!effectful) assert.throws(() => chain.resume(second, modules, [0, 2]), advice);
     const reused = chain.resume(second, modules, [0, { module: 2, earlier: 2, forced: true }]);
     assert.deepEqual(chain.finish(reused), ['lint']);
@@ -459,7 +480,7 @@ test('--failed repeats an effect that follows a failed item only if its run is n
   const lint = { ...send('p', 'q'), name: 'lint', effectful: false, continueOnError: true };
   const first = chain.ended(chain.submit([lint, effect('deploy', [0])]), 'lint[0]', 'deploy');
   const second = chain.ended(chain.failed(first), 'lint[0]');
-  assert.throws(() => chain.failed(first), RegExp(`--resume ${chain.id(second)} --reuse deploy`));
+  assert.throws(() => chain.failed(first), /RUN_REPAIRED/);
   assert.deepEqual(chain.finish(chain.failed(second), 'lint[0]'), ['lint[0]', 'deploy']);
 });
 

@@ -53,7 +53,8 @@ import { sameRows } from '../../state/lists/matching-items.ts';
 import { lackingNeed } from '../../state/lists/same-row.ts';
 import { changed } from '../../../../records/level.ts';
 import { independentNeeds } from '../../spec/lists/independent-rows.ts';
-import { repairedProblem, withRepairs } from '../../state/requests/repairs.ts';
+import { repairedProblem, unlessRepaired, withRepairs } from '../../state/requests/repairs.ts';
+import { withContinuedKeys, withOwnKeys } from './continued-keys.ts';
 
 type Rerun = CommandOf<'rerun'>;
 
@@ -110,7 +111,11 @@ export function* prepareRerun(
   if ('code' in checked) return checked;
   const repeated = withOccasion(
     state,
-    withRepairs(state, specOfRerun(spec, before, command), before),
+    withRepairs(
+      state,
+      specOfRerun(withOwnKeys(spec), before, command),
+      unlessRepaired(state, before),
+    ),
     before,
   );
   const run: Writable<RunRecord> = yield* newRunInSlices(
@@ -172,7 +177,9 @@ export function* prepareRerun(
   }
   const guarded = yield* withGuardedEffects(run, before, again, slice);
   if ('code' in guarded) return guarded;
-  run.spec = guarded;
+  const named = Array.from(again, (position) => before.modules[position]!);
+  const repair = { requestKey: command.requestKey, before, earlierSpec: spec, named };
+  run.spec = yield* withContinuedKeys(state, guarded, repair, slice);
   return run;
 }
 

@@ -6,11 +6,8 @@
 import type { ImagePin } from '../../../../records/image-pin.ts';
 import { getOrCreate } from '../../../lib/collections/get-or-create.ts';
 import { namesOfModule } from '../../../../upgrade/state/legacy-names.ts';
-import { jsonText } from '../../../lib/json-text.ts';
-import { own } from '../../../lib/own.ts';
 import type { ResumedModule, Resumes } from '../../../../records/run.ts';
 import { imagesUsedBy, isMixed, isSameName, usesPins } from '../../images/pins.ts';
-import { contentText } from '../../spec/files/files.ts';
 import { outputsReadIndex } from '../../spec/files/item-files.ts';
 import type { ModuleSpec } from '../../spec/types.ts';
 import { supports } from '../../spec/level.ts';
@@ -37,6 +34,7 @@ import { executedConversions } from '../../spec/lists/cell-conversions.ts';
 import { booleanColumnsOf } from '../../state/lists/boolean-columns.ts';
 import { faultsBeforeStage } from '../../state/lists/earlier-faults.ts';
 import { failedFilesNeeds } from '../../state/failed-files/rule.ts';
+import { outputsText } from '../../state/outputs-text.ts';
 
 /**
  * The earlier success of a module. It is `unusable` if there was one, or may have been one, that
@@ -363,18 +361,4 @@ function digestOfItem({ item, phase, valuesDigest }: ModuleRecord): readonly num
 function hasOutputs({ phase, outcome }: ModuleRecord, wanted: (name: string) => boolean): boolean {
   if (phase !== 'succeeded' || outcome === null) return false;
   return Object.keys(outcome.values).some(wanted) || Object.keys(outcome.files ?? {}).some(wanted);
-}
-
-/** Describes the wanted outputs of a succeeded module. It is '' if there are none. */
-function outputsText({ phase, outcome }: ModuleRecord, wanted: (name: string) => boolean): string {
-  if (phase !== 'succeeded' || outcome === null) return '';
-  const { values, files = {} } = outcome;
-  const names = [...Object.keys(values), ...Object.keys(files)].filter(wanted).sort();
-  return names
-    .map((name) => {
-      const ref = own(files, name);
-      const file = ref === undefined ? null : [ref.kind, ref.name, contentText(ref)];
-      return jsonText([name, own(values, name) ?? null, file]);
-    })
-    .join();
 }

@@ -1,6 +1,7 @@
 /**
  * Derives `SKEIN_IDEMPOTENCY_KEY` from the request instead of the run. The key therefore stays the
  * same after a takeover, and when both sides of a partition create a run for the same request.
+ * A repair uses the request of the run that it continues.
  * It ignores the leading byte order marks that stored runs may have lost.
  */
 import { hasLeadingMark, withoutLeadingMarks } from '../../../lib/byte-order-mark.ts';
@@ -18,8 +19,9 @@ import { inputsHashOfModule } from '../inputs.ts';
 import { declaredParams } from '../../spec/files/source.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../state.ts';
 import { nodeOfItem } from '../lists/node-lists.ts';
+import { keyRequestOf } from './key-requests.ts';
 
-const requestDigests = new WeakMap<RunRecord, string>();
+const requestDigests = new WeakMap<RunRecord, Map<string, string>>();
 
 /**
  * Returns a module's idempotency key.
@@ -31,10 +33,11 @@ export function idempotencyKeyOf(state: CellState, module: ModuleRecord): string
   const name = moduleName(module);
   if (run.legacyKeyPrefix !== '')
     return legacyKey(run.legacyKeyPrefix, name, inputsHashOfModule(state, module));
-  if (module.item === -1) return `${requestDigest(run)}/${name}`;
+  const digest = requestDigest(run, keyRequestOf(state, module));
+  if (module.item === -1) return `${digest}/${name}`;
   // Include the item's content in the key. Two sides of a partition may have computed different
   // lists, and an external service must not mistake one item for another.
-  const hasher = new Hasher().text(requestDigest(run));
+  const hasher = new Hasher().text(digest);
   hashItem(hasher, module, (source) =>
     hasLeadingMark(source) && !isStoredAsJsonText(module) ? withoutLeadingMarks(source) : source,
   );
@@ -61,8 +64,9 @@ export function legacyKey(runId: string, module: string, inputsHash: string): st
  * Hashes a run's request. The pipeline name and parameters are included, because a forgotten
  * request key may be reused for other work.
  */
-function requestDigest(run: RunRecord): string {
-  return getOrCreate(requestDigests, run, () => {
+function requestDigest(run: RunRecord, requestKey: string): string {
+  const digests = getOrCreate(requestDigests, run, () => new Map<string, string>());
+  return getOrCreate(digests, requestKey, () => {
     const values = { ...paramsThatCount(declaredParams(run.spec.params)) };
     // Two sides of a partition may list different files for one occasion, whose key is never reused.
     for (const name of run.spec.occasion === undefined ? [] : Object.keys(values)) {
@@ -71,6 +75,6 @@ function requestDigest(run: RunRecord): string {
     }
     const params = jsonText(withoutLeadingMarks(values));
     const pipeline = withoutLeadingMarks(run.spec.name);
-    return new Hasher().text(run.requestKey).text(pipeline).text(params).hex();
+    return new Hasher().text(requestKey).text(pipeline).text(params).hex();
   });
 }

@@ -15,6 +15,9 @@ import { decodeValue, encodeValue } from '../../tables/values.ts';
 import { liveRunsWith } from '../accessors.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../state.ts';
 import { rerunsOf } from './facts.ts';
+import { supports } from '../../spec/level.ts';
+
+const REPAIRS_PER_SCAN = 1000;
 
 /** The rerun or resume that makes another one unnecessary. */
 export interface Repair {
@@ -35,7 +38,7 @@ export function failureIdOf(state: CellState, run: RunRecord): string {
 }
 
 /** A first run has several IDs if its duplicates were rerun on other sides of a partition. */
-function failureIdsOf(state: CellState, run: RunRecord): string[] {
+export function failureIdsOf(state: CellState, run: RunRecord): string[] {
   const { spec, runId, requestKey } = run;
   if (spec.repairs !== undefined) return [spec.repairs];
   const others = rerunsOf(state, run).filter((fact) => fact.runId !== runId);
@@ -61,6 +64,15 @@ export function withRepairs(
   return spec;
 }
 
+/** Returns `before`, unless it is already repaired. A further run is then new work, with its own failure ID. */
+export function unlessRepaired(
+  state: CellState,
+  before: RunRecord | undefined,
+): RunRecord | undefined {
+  if (before === undefined || !supports(state.level, 'continuedRepairs')) return before;
+  return repairOf(state, before)?.hasSucceeded === true ? undefined : before;
+}
+
 /** Returns the rerun of a failed or cancelled run that has succeeded, or else is unfinished. */
 export function repairOf(state: CellState, run: RunRecord): Repair | undefined {
   if (run.phase !== 'failed' && run.phase !== 'cancelled') return undefined;
@@ -72,7 +84,7 @@ export function repairOf(state: CellState, run: RunRecord): Repair | undefined {
   return live && { runId: live.runId, hasSucceeded: false };
 }
 
-/** Says why `--skip-repaired` starts no rerun of this run, or returns undefined. */
+/** Says why this run needs no repair, or returns undefined. */
 export function repairedProblem(state: CellState, run: RunRecord): SpecProblem | undefined {
   if (mutant(state.hooks, 'repaired-run-rerun')) return undefined;
   const code = 'RUN_REPAIRED';
@@ -92,7 +104,9 @@ export function recordRepair(state: CellState, { spec, phase, runId }: RunRecord
   const value = encodeValue('repairedRuns', { runId });
   rows.set(spec.repairs, [newRow(`${spec.repairs} ${runId}`, value, state.now)]);
   state.sharedRevision = state.appliedIndex;
-  if (rows.size > tables.repairedRuns.keysMax) forgetUnneededRepairs(state);
+  // The retained failures alone can exceed the limit, so the table is not scanned for each repair.
+  const isDue = !supports(state.level, 'continuedRepairs') || rows.size % REPAIRS_PER_SCAN === 0;
+  if (rows.size > tables.repairedRuns.keysMax && isDue) forgetUnneededRepairs(state);
 }
 
 /** Deletes the rows of the failures that are no longer retained. */

@@ -105,7 +105,7 @@ export const itemKeys: Keys<'fail-fast' | 'max-parallel'> = {
   'fail-fast': {
     type: types.anyOf(types.boolean, types.expression),
     description:
-      'Cancels the remaining items when one item fails its last attempt. An expression may use `params`.',
+      'Cancels the remaining items when one item fails its last attempt, except for `effectful` ones that have started. An expression may use `params`.',
     reference: [
       'With `fail-fast: false`, the other items continue, and the module fails once all have ended. To use the items that succeeded, set [`continue-on-error`](docs/reference/pipeline/failures.md#continue-on-error).',
     ],
