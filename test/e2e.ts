@@ -11,7 +11,7 @@ import { filesOfLane, parseLane } from './support/lanes.ts';
 import { filesOfParts, parseParts } from './support/parts.ts';
 import { report } from './support/report.ts';
 import { parseTier } from './support/tiers.ts';
-import { failWhenStalled, TEST_MS_MAX } from './support/time-limits.ts';
+import { failWhenStalled, NEXT_APP_MS_MAX, TEST_MS_MAX } from './support/time-limits.ts';
 import { withTimes } from './support/times.ts';
 
 /** The slowest files. Those that mostly wait must run while the background tests can use their CPU time. */
@@ -60,11 +60,14 @@ const files = filesOfLane(
 );
 // There can be more lanes than files.
 if (files.length === 0) process.exit(0);
+const timeout = files.some((file) => file.endsWith('next-app.e2e.ts'))
+  ? NEXT_APP_MS_MAX
+  : TEST_MS_MAX;
 const tests = run({
   files,
-  timeout: TEST_MS_MAX,
+  timeout,
   concurrency: Math.min(2, availableParallelism()),
   execArgv: withTimes,
 });
-failWhenStalled(tests, TEST_MS_MAX);
+failWhenStalled(tests, timeout);
 report(tests, files);

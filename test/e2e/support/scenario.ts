@@ -13,6 +13,8 @@ export interface ScenarioOptions extends ClusterOptions {
   readonly start?: (cluster: Cluster) => Promise<void>;
   /** The reason why the test cannot run on this machine. */
   readonly skip?: string | undefined;
+  /** Replaces the usual time limit of the test. */
+  readonly timeoutMs?: number;
   /**
    * Whether to reuse the cluster of the previous shared scenario in this process, if it has the same options. A shared
    * scenario must tolerate earlier runs, and must not stop, add or reconfigure nodes. It keeps its files in
@@ -66,22 +68,26 @@ export function scenario(
   options: ScenarioOptions,
   body: (cluster: Cluster, step: Step, t: TestContext) => Promise<void>,
 ): void {
-  test(name, { skip: options.skip ?? skip, timeout: TEST_MS_MAX }, async (t) => {
-    const { size, start, slots, profile, program, env, place, shared } = options;
-    const key = [size, start, slots, profile, program, env, place, shared];
-    const reused = await takeIdle(key);
-    const cluster = reused ?? new Cluster(options);
-    try {
-      if (reused === undefined && size !== undefined) await cluster.start(size);
-      if (reused === undefined) await start?.(cluster);
-      await body(cluster, stepsOf(t), t);
-      if (shared === true) idle = { key, cluster };
-    } catch (error) {
-      process.stderr.write(`${name}:\n${cluster.story()}\n`);
-      // A failed scenario may leave its clients running, which must not hide why it failed.
-      await cluster.end().catch((later: unknown) => process.stderr.write(`${String(later)}\n`));
-      throw error;
-    }
-    if (idle?.cluster !== cluster) await cluster.end();
-  });
+  test(
+    name,
+    { skip: options.skip ?? skip, timeout: options.timeoutMs ?? TEST_MS_MAX },
+    async (t) => {
+      const { size, start, slots, profile, program, env, place, shared } = options;
+      const key = [size, start, slots, profile, program, env, place, shared];
+      const reused = await takeIdle(key);
+      const cluster = reused ?? new Cluster(options);
+      try {
+        if (reused === undefined && size !== undefined) await cluster.start(size);
+        if (reused === undefined) await start?.(cluster);
+        await body(cluster, stepsOf(t), t);
+        if (shared === true) idle = { key, cluster };
+      } catch (error) {
+        process.stderr.write(`${name}:\n${cluster.story()}\n`);
+        // A failed scenario may leave its clients running, which must not hide why it failed.
+        await cluster.end().catch((later: unknown) => process.stderr.write(`${String(later)}\n`));
+        throw error;
+      }
+      if (idle?.cluster !== cluster) await cluster.end();
+    },
+  );
 }

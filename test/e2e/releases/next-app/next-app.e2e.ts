@@ -13,12 +13,14 @@ import { after } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import type { RunSummaryJson } from '../../../../src/http/views/runs.ts';
+import { NEXT_APP_MS_MAX } from '../../../support/time-limits.ts';
 import type { Cluster } from '../../support/cluster.ts';
 import { freePort } from '../../support/ports.ts';
 import { scenario } from '../../support/scenario.ts';
 import { spawnTied, type TestNode } from '../../support/test-node.ts';
 import { until } from '../../support/until.ts';
 import { npm, packTarball } from '../tarball.ts';
+import { startPayments } from './payments.ts';
 import { startPostgres } from './postgres.ts';
 import {
   checkOptions,
@@ -59,7 +61,8 @@ function npx(line: string, env = {}): Promise<{ stdout: string; stderr: string }
 /** Runs a shell command in the project, and returns all that it has printed. */
 async function shell(line: string, { dataDir }: TestNode): Promise<string> {
   const PATH = `${join(project, 'node_modules/.bin')}:${toolEnv.PATH}`;
-  const options = { cwd: project, env: { ...toolEnv, PATH, SKEIN_DATA_DIR: dataDir } };
+  const env = { ...toolEnv, PATH, SKEIN_DATA_DIR: dataDir };
+  const options = { cwd: project, env, maxBuffer: Infinity };
   const { stdout, stderr } = await promisify(execFile)('sh', ['-c', line], options);
   return stdout + stderr;
 }
@@ -172,7 +175,7 @@ async function endedRuns(node: TestNode): Promise<RunSummaryJson[]> {
 
 scenario(
   'a Next.js application runs its jobs through a failover, deployments and an outage',
-  { skip, profile: 'default' },
+  { skip, profile: 'default', timeoutMs: NEXT_APP_MS_MAX },
   async (cluster, _step, t) => {
     await install();
     await using postgres = await startPostgres(
@@ -183,9 +186,13 @@ scenario(
     await startNodes(cluster);
     const leader = await cluster.leader();
     await leader.ask('PUT', '/api/v1/secrets/DATABASE_URL', { value: postgres.url });
+    await using payments = await startPayments();
+    await leader.ask('PUT', '/api/v1/secrets/PAYMENTS_URL', { value: payments.url });
     await deploy(cluster, 1);
     const scope = [
-      ...[...KINDS, 'receipt', 'newsletter', 'alert'].map((name) => `--start ${name}`),
+      ...[...KINDS, 'receipt', 'newsletter', 'alert', 'order', 'confirm'].map(
+        (name) => `--start ${name}`,
+      ),
       ...['input', 'delay', 'debounce', 'mutex'].map((name) => `--param ${name}`),
     ];
     const token = await npx(`skein token create shop ${scope.join(' ')}`, {
@@ -221,7 +228,14 @@ scenario(
 
     const node = await cluster.leader();
     const { url } = server;
-    const shop: Shop = { project, node, postgres, url, shell: (line) => shell(line, node) };
+    const shop: Shop = {
+      project,
+      node,
+      postgres,
+      payments,
+      url,
+      shell: (line) => shell(line, node),
+    };
     for (const event of [renameColumn, repairOutage, overtakeBacklog]) {
       const begunAt = Date.now();
       await event(shop);

@@ -8,10 +8,12 @@ import type { TestNode } from '../../support/test-node.ts';
 import { until } from '../../support/until.ts';
 import type { Postgres } from './postgres.ts';
 import type { Records } from './records.ts';
+import type { Payments } from './payments.ts';
 
 const JOBS = Number(process.env['MONTH_JOBS'] ?? 1000);
+const OUTAGE_JOBS = Number(process.env['OUTAGE_JOBS'] ?? 30_000);
 const VISITORS = 16;
-const WAIT_MS_MAX = 600_000;
+const WAIT_MS_MAX = 1_800_000;
 /** This leaves time to send all reminders. */
 const REMINDER_DELAY_MS = 30_000 + 30 * JOBS;
 /** Aging used to give a backlog of three minutes the highest priority. */
@@ -24,6 +26,7 @@ export interface Shop {
   readonly project: string;
   readonly node: TestNode;
   readonly postgres: Postgres;
+  readonly payments: Payments;
   /** The route of the application that starts jobs, and lists the rows of its database. */
   readonly url: string;
   /** Runs a shell command in the project, and returns what it has printed. */
@@ -41,7 +44,7 @@ export async function renameColumn(shop: Shop): Promise<void> {
   const schema = join(project, 'schema.prisma');
   writeFileSync(schema, readFileSync(schema, 'utf8').replace('email String', 'address String'));
   writeFileSync(join(project, 'release.js'), 'export const release = 3;');
-  const output = await shell('prisma generate && skein trigger add jobs.js --all --waiting');
+  const output = await shell('prisma generate && skein trigger add jobs.js --all');
   assert.match(output, new RegExp(`^remind: ${JOBS} unfinished jobs get the new code`, 'm'));
   await shell('skein queue resume remind');
 
@@ -52,22 +55,33 @@ export async function renameColumn(shop: Shop): Promise<void> {
   }
 }
 
+/** Each order is charged and starts its confirmation, and then cannot be booked. */
 export async function repairOutage(shop: Shop): Promise<void> {
-  const { postgres, shell } = shop;
+  const { postgres, payments, shell } = shop;
   // The application needs its database to accept a job.
-  await shell('skein queue pause welcome');
-  const ids = await send(shop, 'welcome', JOBS);
+  await shell('skein queue pause order');
+  const ids = await send(shop, 'order', OUTAGE_JOBS);
   await postgres.stop();
-  await shell('skein queue resume welcome');
-  assert.equal((await drained(shop, 'welcome')).failed, JOBS);
+  await shell('skein queue resume order');
+  assert.equal((await drained(shop, 'order')).failed, OUTAGE_JOBS);
   await postgres.start();
 
-  const [, line] = /^\$ (skein runs list .*--skip-repaired.*)$/m.exec(readFileSync(GUIDE, 'utf8'))!;
-  const repair = line!.replace(/--name \S+/, '--name welcome');
-  assert.match(await shell(repair), new RegExp(`^Submitted ${JOBS} reruns\\.$`, 'm'));
-  assert.match(await shell(repair), new RegExp(`^Submitted 0 reruns, and skipped ${JOBS} `, 'm'));
-  assert.equal((await drained(shop, 'welcome')).failed, 0);
+  const [, line] = /^\$ (skein runs list .*rerun --failed.*)$/m.exec(readFileSync(GUIDE, 'utf8'))!;
+  const repair = line!.replace(/--name \S+/, '--name order');
+  assert.equal(submittedIn(await shell(repair)), OUTAGE_JOBS);
+  assert.equal(submittedIn(await shell(repair)), 0);
+  assert.equal((await drained(shop, 'order')).failed, 0);
+  await drained(shop, 'confirm');
   await onlyCalls(shop, ids);
+  assert.deepEqual(payments.charges.toSorted(), ids.toSorted());
+  assert.deepEqual(payments.confirmations.toSorted(), ids.toSorted());
+}
+
+/** `xargs` splits a long list among several commands. */
+function submittedIn(output: string): number {
+  const counts = Array.from(output.matchAll(/^Submitted ([\d,]+) rerun/gm), ([, count]) => count!);
+  assert.notEqual(counts.length, 0, output);
+  return counts.reduce((sum, count) => sum + Number(count.replaceAll(',', '')), 0);
 }
 
 export async function overtakeBacklog(shop: Shop): Promise<void> {

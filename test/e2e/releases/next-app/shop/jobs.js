@@ -60,3 +60,21 @@ export const charge = task('charge', {
     if (user === 'unlucky' && attempt === 1) throw new Error('the connection was reset');
   }),
 });
+
+async function post(path, headers = {}) {
+  const response = await fetch(`${process.env.PAYMENTS_URL}/${path}`, { method: 'POST', headers });
+  await response.arrayBuffer();
+}
+
+const paying = { ...common, secrets: ['DATABASE_URL', 'PAYMENTS_URL'] };
+const book = recorded(() => undefined);
+
+export const confirm = task('confirm', { ...paying, fn: ({ id }) => post(`confirm/${id}`) });
+export const order = task('order', {
+  ...paying,
+  async fn(input, context) {
+    await post(`charge/${input.id}`, { 'Idempotency-Key': context.idempotencyKey });
+    await skein.trigger('confirm', { id: input.id });
+    await book(input, context);
+  },
+});
