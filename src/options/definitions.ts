@@ -614,7 +614,7 @@ const optionDefinitions = [
     fallback: '7d',
     meaning:
       'Keep files this long after their last use and after the last run that refers to them has finished.',
-    reference: ['The minimum is ten minutes.'],
+    reference: ['The minimum is ten minutes. An explicit `retention` can keep them longer.'],
   },
   {
     flag: 'blob-quota',

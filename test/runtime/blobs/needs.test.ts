@@ -264,3 +264,25 @@ test('a backup does not take files for expired because the cluster was off', () 
   const expiredAt = (ageMs: number): Cid[] => [...expiredRoots(cell.state, 1000, () => ageMs)];
   assert.deepEqual([expiredAt(500), expiredAt(2000)], [[], [file]]);
 });
+
+test("an explicit age keeps a run's artifact from expiring, until that age", () => {
+  const ageMs = 90 * 86_400_000;
+  const cell = new TestCell();
+  const source = module('a', [], { files: { inputs: [], outputs: [{ name: 'o', pattern: 'o' }] } });
+  cell.apply({
+    type: 'submit',
+    requestKey: 'a',
+    spec: { ...spec([source]), retention: { ageMs } },
+  });
+  const [run, session] = [cell.index, cell.open('a')];
+  const files = { o: { kind: 'tree', cid: tree, name: '', size: 1, count: 1 } } as const;
+  const stored = { holders: [nodeId('a')] };
+  cell.result(run, 0, cell.claim(run, 0, session), { ...succeeded(), files }, stored);
+  const isRetainedAfter = (ms: number): boolean => {
+    const now = cell.state.now + ms;
+    const answer = answerNeeds(cell.state, [tree], clockOf({ ...cell.state, now }));
+    assert.ok(!(answer instanceof Error));
+    return readNeeds([tree], answer).needs[0]![1].finishedAt > now;
+  };
+  assert.deepEqual([ageMs - 1, ageMs + 1].map(isRetainedAfter), [true, false]);
+});
