@@ -87,14 +87,21 @@ test('a fetch that keeps failing or is abandoned gives a failed run, and can be 
 });
 
 test('a group lets runs wait in order, and a push replaces only a waiting build of its ref', () => {
-  const occasions = [push('main'), {}, push('main'), push('next'), { kind: 'files' }, push('main')];
+  const occasions = [
+    push('main'),
+    {},
+    push('main'),
+    push('next'),
+    { kind: 'files' as const },
+    push('main'),
+  ];
   const cases = [
     [ORDERED, 'queued queued cancelled queued queued queued'],
     [SINGLE, 'queued cancelled cancelled cancelled cancelled queued'],
   ] as const;
   for (const [run, expected] of cases) {
     const clock = triggerWith(run);
-    for (const [at, more] of occasions.entries()) clock.fire(String(at), more as object);
+    for (const [at, more] of occasions.entries()) clock.fire(String(at), more);
     assert.equal(phases(clock), expected);
   }
 });
