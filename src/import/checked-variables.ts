@@ -23,6 +23,8 @@ const SUBSHELL = /\$\(|`|\|/;
 const BRANCH = /[;&)]|\|\||\$\{\w+:?[-+=?]|^(?:[{}]|(?:do|done|elif|else|esac|fi|function|then)\b)/;
 /** A check on a line of its own would replace this. */
 const LAST_STATUS = /\$\{?(?:[?_]|PIPESTATUS)/;
+/** By convention, these hold a list of directories or of options, which is empty until it is set. */
+const LIST = /(?:PATH|DIRS|PRELOAD|FLAGS|LIBS|OPTS|OPTIONS|ARGS)$/;
 
 interface Use extends TextRange {
   readonly name: string;
@@ -52,6 +54,8 @@ export function withCheckedVariables(script: string, isKnown: (name: string) => 
     const from = code.lastIndexOf('\n', start) + 1;
     const [, indent = '', line = ''] = /^([ \t]*)(.*)/.exec(code.slice(from))!;
     chargePipeline(line.length, 'checking its variables');
+    const around = { before: code.slice(from, start), after: code.slice(end, end + 2) };
+    if (extendsList(name, around, quoting === 'double')) continue;
     const isCertain =
       quoting !== 'single' &&
       lineStarts.has(from + indent.length) &&
@@ -68,6 +72,21 @@ export function withCheckedVariables(script: string, isKnown: (name: string) => 
 function useOf({ 0: text, 1: bare, 2: braced, 3: inner, index }: RegExpExecArray): Use {
   const name = (bare ?? braced ?? inner)!;
   return { name, start: index, end: index + text.length, isWhole: inner === undefined };
+}
+
+/** Whether a use only adds to its own list, as in `PYTHONPATH=src:$PYTHONPATH pytest`. */
+function extendsList(
+  name: string,
+  { before, after }: { readonly before: string; readonly after: string },
+  isQuoted: boolean,
+): boolean {
+  const at = before.lastIndexOf(`${name}=`);
+  if (!LIST.test(name) || at === -1 || /\w/.test(before.charAt(at - 1))) return false;
+  const value = before.slice(at + name.length + 1);
+  const isInValue = !/\s/.test(value) || (isQuoted && !value.includes('"', 1));
+  const hasColon = /:"?$/.test(value) || /^"?:/.test(after);
+  const hasSpace = isQuoted && (value.endsWith(' ') || after.startsWith(' '));
+  return isInValue && (hasColon || hasSpace);
 }
 
 /** Returns the variables that a script tests or assigns, and so expects to be unset at times. */

@@ -53,6 +53,10 @@ test('a script may set, test or skip a variable, or give it a default', { skip }
     'case "$A" in a) ;; esac; echo "$A"',
     'if false; then FLAG=-v; fi; echo $FLAG',
     'export PYTHONPATH="$PYTHONPATH:src" CFLAGS="-O2 $CFLAGS"',
+    'PYTHONPATH=$PYTHONPATH:src printenv PYTHONPATH',
+    'PYTHONPATH="$(pwd)":"${PYTHONPATH}" CFLAGS="$CFLAGS -O2" env true',
+    'env NODE_OPTIONS="--trace-warnings $NODE_OPTIONS" true',
+    'echo "PKG_CONFIG_PATH=/opt/lib:$PKG_CONFIG_PATH" "RUSTFLAGS=$RUSTFLAGS -D warnings"',
     'echo a b | while read -r A B; do echo "$A $B" | cat; done',
     'for A in 1 2; do echo $A; done',
     '. <(echo A=1)\necho "$A" | cat',
@@ -67,6 +71,16 @@ test('a script may set, test or skip a variable, or give it a default', { skip }
     'echo "$1" "$@" $? "$LD_LIBRARY_PATH"',
   ])
     assert.deepEqual(outcomeOf(checked(script), 'bash'), outcomeOf(script, 'bash'), script);
+});
+
+test('a list is still checked where it is used or passed on', () => {
+  for (const script of [
+    'CFLAGS=$CFLAGS make',
+    'DATA_PATH=$DATA_PATH/a make',
+    'DATA_PATH=a rsync host:$DATA_PATH .',
+    'IMAGE=$IMAGE:latest make',
+  ])
+    assert.match(checked(script), /\?add it/, script);
 });
 
 test('a GitLab job checks only the variables that the import does not provide', async (t) => {
