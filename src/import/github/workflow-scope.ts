@@ -86,6 +86,7 @@ export class WorkflowScope extends Scope {
 export class JobScope extends Scope {
   readonly id: string;
   readonly job: InputNode;
+  readonly values: JobValues;
   readonly history: StepHistory;
   readonly #position: Position & { readonly job: Job };
 
@@ -93,6 +94,7 @@ export class JobScope extends Scope {
     super(surroundingsOf(position));
     this.id = position.job.id;
     this.job = position.job.node;
+    this.values = position.job.values;
     this.history = position.job.history;
     this.#position = position;
   }

@@ -37,12 +37,18 @@ export class JobValues {
   readonly #notes: Notes;
   readonly #matrix: InputNode | undefined;
   #keys: ReadonlyMap<string, Known> | undefined;
+  #readsFailedItems = false;
 
   constructor(root: InputNode, job: InputNode, notes: Notes) {
     this.#root = root;
     this.#job = job;
     this.#notes = notes;
     this.#matrix = peek(job, 'strategy', 'matrix');
+  }
+
+  /** Whether an expression has read the outputs of a matrix job whose combinations may fail. */
+  get readsFailedItems(): boolean {
+    return this.#readsFailedItems;
   }
 
   matrix([name, ...rest]: readonly string[]): Term {
@@ -113,6 +119,9 @@ export class JobValues {
     const [declared] = entryNamed(namedEntries(peek(job, 'outputs')), output) ?? [];
     if (declared === undefined && peek(job, 'uses') === undefined)
       return absent(`.outputs.${output}`, 'that job declares no such output');
+    // GitHub also keeps the outputs of a combination that has failed.
+    if (matrix !== undefined && peek(job, 'continue-on-error') !== undefined)
+      this.#readsFailedItems = true;
     const value = reference(property(`${start}.outputs`, declared ?? output));
     return below(
       matrix === undefined ? { ...value, isText: true } : lastValue(value, matrix, key),

@@ -215,6 +215,7 @@ function readCommands(scope: JobScope, context: WorkflowContext, approval: strin
     .set('env', env)
     .set('inputs', Object.fromEntries(module.inputs))
     .set('failed-files', module.takesFailedFiles ? 'include' : undefined)
+    .set('failed-values', scope.values.readsFailedItems ? 'include' : undefined)
     .set('cache', module.caches.length === 1 ? module.caches[0] : module.caches)
     .set('services', services)
     .set('source', module.hasSource ? undefined : false)
