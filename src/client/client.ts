@@ -184,7 +184,9 @@ export class Client {
     const json = await this.#json({ ...call, method, path }, this.#requestRules(call)).catch(
       async (error: unknown) => {
         if (!isNotUnderstood(error)) throw error;
-        const body = (await import('./previous-release.ts')).withoutNewFields(call.body);
+        const body = (await import('../core/cell/spec/previous-release.ts')).withoutNewFields(
+          call.body,
+        );
         if (body === undefined) throw await this.explain(error);
         return this.request(method, path, { ...call, body });
       },

@@ -1,5 +1,5 @@
 /** The port that finds out whether a node's GPUs are still there. */
-import type { GpuDevice } from '../records/gpus.ts';
+import type { GpuDevice } from '../core/cell/spec/types.ts';
 
 /**
  * Lists the host's devices again. Never calls back synchronously.

@@ -30,7 +30,7 @@ import {
 } from './trigger-changes.ts';
 import { causesOf, nextSentence } from './trigger-text.ts';
 import { isOtherProject, projectOf } from './project.ts';
-import type { Json } from '../../../records/json.ts';
+import type { Json } from '../../../core/cell/spec/types.ts';
 import { submittedTaskOf } from '../../../core/cell/spec/submitted-task.ts';
 
 type AddSession = Session<typeof writeOptions> & {

@@ -1,9 +1,9 @@
 /** Adapts a request to a node of the previous release, which refuses the fields that it does not know. */
-import { LEVEL_MIN } from '../core/cell/spec/level.ts';
-import type { RunSpec } from '../core/cell/spec/types.ts';
-import { unknownAt } from '../core/cell/spec/versioned-fields.ts';
-import { isRecord } from '../records/json.ts';
-import { specAtLevel } from '../records/run.ts';
+import { LEVEL_MIN } from './level.ts';
+import type { RunSpec } from './types.ts';
+import { unknownAt } from './versioned-fields.ts';
+import { isRecord } from '../../../records/json.ts';
+import { specAtLevel } from '../../../records/run.ts';
 
 /**
  * Returns a body without the fields of its run that may be dropped, and without the `project` of a
