@@ -375,9 +375,12 @@ async function compileWith(
               context,
               conversion,
             );
+            const { hasNoEffects, ...own } = compileModule(converted, context);
+            const isMarked = beside?.withoutEffects?.includes(module.name) ?? true;
             const compiled = {
               ...(legacyName !== undefined && { legacyName }),
-              ...compileModule(converted, context),
+              ...own,
+              ...(hasNoEffects === true && isMarked && { hasNoEffects }),
               ...(cacheHints && { cacheHints }),
             };
             return withOnlyItems(

@@ -44,6 +44,8 @@ export interface AttachedFiles {
   readonly jobLimits?: RunSpec['jobLimits'];
   /** What was found out about these files for cached modules, by module name. */
   readonly cacheHints?: Readonly<Record<string, CacheHints>>;
+  /** The modules that say `effectful: false`. A text that Skein has printed says so of all others too. */
+  readonly withoutEffects?: readonly string[];
   /** The legacy names of modules, which the stored text of an expanded pipeline lacks. */
   readonly legacyNames?: readonly (readonly [name: string, legacyName: string])[];
 }
@@ -157,6 +159,9 @@ export function attachedFilesOf(spec: RunSpec): AttachedFiles {
   const defaultFiles = defaultFilesOf(spec);
   return {
     ...(positionReaders.length > 0 && { positionReaders }),
+    withoutEffects: modules.flatMap(({ name, hasNoEffects }) =>
+      hasNoEffects === true ? name : [],
+    ),
     ...(defaultFiles && { defaultFiles }),
     ...(legacyNames.length > 0 && { legacyNames }),
     ...(uvBundles.length > 0 && { uvBundles: [...new Set(uvBundles)] }),
