@@ -5,7 +5,7 @@ modules:
   test:
     cache:
       key: shop-${{ hashFiles('pnpm-lock.yaml') }}
-      paths: [node_modules, "packages/*/node_modules"]
+      paths: [node_modules, 'packages/*/node_modules']
     run: |
       [ "$SKEIN_CACHE_HIT" = true ] || pnpm install --frozen-lockfile
       pnpm -r build

@@ -30,7 +30,9 @@ export class Scripts {
 
   /** Returns a command that traces `label`, the variables of the workflow, and the artifacts that are present. */
   mark(label: string, ...more: readonly string[]): string {
-    const values = ['MODE', 'LEVEL', 'NOTE', 'SHELL_VALUE', ...more].map((name) => `<\${${name}-}>`);
+    const values = ['MODE', 'LEVEL', 'NOTE', 'SHELL_VALUE', ...more].map(
+      (name) => `<\${${name}-}>`,
+    );
     return `echo "${this.#lane} ${label} ${values.join(' ')}" out/* >> "$TRACE"`;
   }
 
