@@ -246,7 +246,7 @@ test('rejects malformed bodies, wrong content types and oversized requests', asy
     [post('[1,2'), 400, 'REQUEST_INVALID', /not valid JSON: /],
     [post('{"__proto__": {"admin": true}}'), 400, 'REQUEST_INVALID', /not valid JSON/],
     [post(''), 400, 'REQUEST_INVALID', /The body is invalid/],
-    [post('\u0000'), 400, 'REQUEST_INVALID', /not valid JSON/],
+    [post('\u0000'), 400, 'REQUEST_INVALID', /has NUL bytes/],
     [post('<run/>', 'application/xml'), 415, 'REQUEST_INVALID', /Unsupported Media Type/i],
     [
       post('{"spec":{}}', 'application/octet-stream'),

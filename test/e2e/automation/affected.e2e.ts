@@ -84,13 +84,13 @@ scenario(
       'a push of two commits fails, although only the first breaks a package',
       async () => {
         commit(work, { 'packages/web/test.sh': 'exit 1' });
-        commit(work, { 'packages/docs/page.md': 'one' });
+        commit(work, { 'packages/docs/page.txt': 'one' });
         assert.equal(await push(), 'failed docs web');
       },
     );
 
     await step('an unrelated next push fails too', async () => {
-      commit(work, { 'packages/docs/page.md': 'two' });
+      commit(work, { 'packages/docs/page.txt': 'two' });
       assert.equal(await push(), 'failed docs web');
     });
 
@@ -102,13 +102,13 @@ scenario(
     });
 
     await step('another branch compares with its merge base', async () => {
-      commit(work, { 'packages/docs/page.md': 'three' });
+      commit(work, { 'packages/docs/page.txt': 'three' });
       assert.equal(await push('draft'), 'succeeded docs');
     });
 
     await step('a force-push that drops the commit which passed tests everything', async () => {
       git(work, 'reset', '-q', '--hard', 'HEAD~2');
-      commit(work, { 'packages/docs/page.md': 'four' });
+      commit(work, { 'packages/docs/page.txt': 'four' });
       assert.equal(await push(), 'succeeded api docs web');
     });
   },

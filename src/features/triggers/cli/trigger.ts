@@ -51,7 +51,7 @@ const add = defineCommand({
       "Set the trigger's name; the default is that of the pipeline or the repository",
     '--all': 'Add each task that a TypeScript file exports, under its own name',
     '--waiting': "Give a task's new code to its unfinished jobs and to reruns; this is the default",
-    '--no-waiting': "Let a task's accepted jobs and their reruns keep their code",
+    '--no-waiting': "Keep the code of a task's accepted jobs and their reruns",
     '--id <id>': 'Select the trigger to update, if a merge left several with the same name',
     '--skip-unplaceable':
       'Skip the modules and matrix items that no node of the cluster can run now, instead of waiting',

@@ -100,6 +100,7 @@ test('expressions in `env` are evaluated, and an evaluation error fails the modu
   assert.deepEqual(JSON.parse(good.tail), {
     params: { p: 1 },
     needs: { m: { ...succeededNeed, outputs: { k: 'v' } } },
+    completeNeeds: ['m'],
     run: { id: 'r1-c0ffee', name: 'demo' },
     module: { name: 'build' },
     node: { name: 'node-a', os: process.platform, arch: process.arch },
