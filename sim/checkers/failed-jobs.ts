@@ -9,7 +9,6 @@ import type { CellState, RunRecord } from '../../src/core/cell/state/state.ts';
 import { decodeValue } from '../../src/core/cell/tables/values.ts';
 import type { RunId } from '../../src/core/lib/ids.ts';
 import type { Applied, Checker, Report } from './checker.ts';
-import { firstThatApplies } from './exemptions.ts';
 
 /** A cell below this level removes failed jobs like other runs. */
 const RETAINING_LEVEL = 11;
@@ -65,7 +64,7 @@ export class FailedJobChecker implements Checker {
     if (!this.#jobs.has(runId) || !this.#failed.has(runId) || hasExplicitRetention(state)) return;
     const forced = !isMerge && this.#isForced(runId) && !this.unforced.has(runId);
     const message = `the failed job ${runId} was removed, although it was not repaired or deleted`;
-    this.#report('S280', message, firstThatApplies({ forced }));
+    this.#report('S280', message, forced ? 'forced' : undefined);
   }
 }
 

@@ -53,6 +53,8 @@ import { nobodyLooks } from '../scenarios/automation/nobody-looks.ts';
 import { notifiedApart } from '../scenarios/automation/notified-apart.ts';
 import { pinsApart } from '../scenarios/merged-runs/environments/pins-apart.ts';
 import { gpusApart } from '../scenarios/merged-runs/environments/gpus-apart.ts';
+import { failedJobsApart } from '../scenarios/merged-runs/retention/failed-jobs-apart.ts';
+import { cancelledJobsApart } from '../scenarios/stored-jobs/cancelled-jobs-apart.ts';
 import { continuedRepairs } from '../scenarios/automation/continued-repairs.ts';
 import { childJobs } from '../scenarios/automation/child-jobs.ts';
 import { secretLimitsApart } from '../scenarios/automation/secret-limits-apart.ts';
@@ -62,10 +64,8 @@ import { everyNode } from '../scenarios/scheduling/every-node.ts';
 import { offlineListed } from '../scenarios/membership/offline-listed.ts';
 import { jobsUpdatedApart } from '../scenarios/scheduling/jobs-updated-apart.ts';
 import { triggeredOnce } from '../scenarios/automation/triggered-once.ts';
-import {
-  keptDeliveriesApart,
-  keptDeliveriesFailover,
-} from '../scenarios/automation/kept-deliveries.ts';
+import { keptDeliveriesApart } from '../scenarios/automation/kept-deliveries-apart.ts';
+import { keptDeliveriesFailover } from '../scenarios/automation/kept-deliveries-failover.ts';
 import { schedulesApart } from '../scenarios/automation/schedules-apart.ts';
 import { triggerEditsRace } from '../scenarios/automation/trigger-edits-race.ts';
 import { restoredTriggers } from '../scenarios/automation/restored-triggers.ts';
@@ -192,6 +192,8 @@ export const cellDrills = {
   secretLimitsApart,
   childJobs,
   continuedRepairs,
+  failedJobsApart,
+  cancelledJobsApart,
   pinsApart,
   gpusApart,
   crashingModule,

@@ -4,8 +4,8 @@
  *
  * @invariant S275 A repair has the idempotency key of the run that it continues, and a full rerun has
  *   another one.
- * @invariant S276 A failed run remembers the jobs that it has started, and no repair starts them again.
- * @invariant S277 `--failed` starts nothing while a repair is unfinished or has succeeded.
+ *   A failed run remembers the jobs that it has started, and no repair starts them again.
+ *   `--failed` starts nothing while a repair is unfinished or has succeeded.
  */
 import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
 import type { SimNode } from '../../sim-node.ts';
@@ -41,7 +41,7 @@ function askTwice(
       runtime.rerun(request, (error, answer) => {
         answers += 1;
         if (answer === undefined)
-          return scene.demand('S277', error?.code === 'RUN_REPAIRED', String(error));
+          return scene.demand('S275', error?.code === 'RUN_REPAIRED', String(error));
         started.push(requestKey);
         scene.cluster.checkers.requests.answered(requestKey, answer.runId);
       }),
@@ -56,7 +56,7 @@ export const continuedRepairs: Scenario = {
   description: 'a repair keeps the idempotency key and the started jobs, and starts only once',
   proof: {
     mutants: ['repair-gets-new-key', 'started-job-forgotten', 'repaired-run-rerun'],
-    invariants: ['S275', 'S276', 'S277'],
+    invariants: ['S275'],
   },
   scenery: { nodes: 3, takeover: 'always', slots: 4 },
   play(scene) {
@@ -89,7 +89,7 @@ export const continuedRepairs: Scenario = {
     const repair = (node: SimNode, key: string, as: string, expected: 0 | 1): string[] => {
       const started = askTwice(scene, node, key, as);
       const text = `${key} got ${started.length} repairs instead of ${expected}`;
-      scene.demand('S277', started.length === expected, text);
+      scene.demand('S275', started.length === expected, text);
       return started;
     };
     const demandRemembered = (node: SimNode, keys: readonly string[]): void => {
@@ -98,7 +98,7 @@ export const continuedRepairs: Scenario = {
       for (const key of keys) {
         const run = scene.runOf(key, node)!;
         const known = jobs.filter((job) => startedJob(state, run, job.requestKey) !== undefined);
-        scene.demand('S276', known.length === 1, `${key} remembers ${known.length} jobs`);
+        scene.demand('S275', known.length === 1, `${key} remembers ${known.length} jobs`);
       }
     };
 
@@ -133,7 +133,7 @@ export const continuedRepairs: Scenario = {
     const jobs = [...scene.replica(leader).state.runs.values()].filter(
       ({ spec }) => spec.name === 'child',
     );
-    scene.demand('S276', jobs.length === 2, `2 parents have started ${jobs.length} jobs`);
+    scene.demand('S275', jobs.length === 2, `2 parents have started ${jobs.length} jobs`);
 
     awaitPhase(leader, askTwice(scene, leader, apart, 'full', false), 'succeeded');
     scene.demand('S275', parentKeys.size === 4, 'a full rerun has kept its key');

@@ -44,7 +44,7 @@ export interface AttachedFiles {
   readonly jobLimits?: RunSpec['jobLimits'];
   /** What was found out about these files for cached modules, by module name. */
   readonly cacheHints?: Readonly<Record<string, CacheHints>>;
-  /** The modules that say `effectful: false`. A text that Skein has printed says so of all others too. */
+  /** The modules that say `effectful: false`. A text that 0.7.0 has printed says so of all others too. */
   readonly withoutEffects?: readonly string[];
   /** The legacy names of modules, which the stored text of an expanded pipeline lacks. */
   readonly legacyNames?: readonly (readonly [name: string, legacyName: string])[];

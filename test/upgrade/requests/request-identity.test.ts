@@ -22,7 +22,7 @@ const DROPPED = `run.origin run.git run.resumes.modules.items run.resumes.stale 
   module.foreach.source.list.types module.description module.outputsOnFailure
   module.condition.written module.condition.awaitsStop module.itemNames
   module.cacheHints module.wait.isDelay module.wait.dueAt module.variableSecrets
-  module.affinity module.legacyName module.legacyItemNames module.invocation`;
+  module.affinity module.legacyName module.legacyItemNames module.invocation run.continuedKeys`;
 
 /** These count only together with other fields, which the samples do not set. */
 const CONDITIONAL = `run.repeats run.typedParams module.foreach.source.files.base

@@ -23,5 +23,5 @@ export const effectfulField = defineField({
     return { effectful: effectful === true, ...(effectful === false && { hasNoEffects: true }) };
   },
   compile: ({ effectful, hasNoEffects }) => ({ effectful, ...(hasNoEffects && { hasNoEffects }) }),
-  toJson: ({ effectful }) => ({ effectful }),
+  toJson: ({ effectful, hasNoEffects }) => (effectful || hasNoEffects ? { effectful } : {}),
 });

@@ -34,7 +34,10 @@ function startWithPackages(t: TestContext, stalled: string) {
         return { type: 'ready', fields: {} };
       },
     },
-    caches: { find: (_scope, _keys, done) => request('find', () => done(undefined)) },
+    caches: {
+      find: (_scopes, _keys, done) => request('find', () => done(undefined)),
+      stored: () => [],
+    },
   });
   const execution = command('true', { spec });
   bench.start(execution);
