@@ -18,7 +18,12 @@ const WRITTEN_TYPES =
  * The intended changes since that release. Each needs an upgrade step in the changelog, unless the
  * manual omits the member. Empty this list at each release.
  */
-const INTENDED = [/^compileRun\(0\)\./, /^Pipeline\.settle\(0\)\./, /\.cache-age was removed$/];
+const INTENDED = [
+  /^compileRun\(0\)\./,
+  /^Pipeline\.settle\(0\)\./,
+  /\.cache-age was removed$/,
+  /^Pipeline\.concurrency\.queue is now optional$/,
+];
 
 test('the exported types still suit programs for the previous release [full]', (t) => {
   const { folder, skip } = releasedSource(LAST_RELEASE.commit, 'src', 'package.json');
