@@ -15,7 +15,7 @@ def needs(ctx):
     return {{"got": repr([ctx.needs["make"]["outputs"]["by"], ctx.needs["computed"]["outputs"]["same"]])}}
 def params(ctx):
     return {{"got": repr([ctx.params[name] for name in ("x", "derived", "n")])}}
-def lossy(ctx):
+def keyed(ctx):
     return {{"by": {{1: 2}}}}
 """
 PARAMS = """
@@ -94,10 +94,9 @@ class NumberTypes(ClientTest):
         check(post("triggers/number-types:run"), 4.0)
         check(post("triggers/number-types:run", x=5.0), 5.0)
 
-    def test_a_loss_is_logged(self):
-        self.write({"steps.py": STEPS, "pipeline.yaml": "modules: {m: {uses: ./steps.py#lossy}}"})
-        (line,) = self.client.submit(self.root).wait().logs("m")
-        self.assertIn('warning: in the return value, "by" has keys', line.text)
+    def test_integer_keys_become_text(self):
+        self.write({"steps.py": STEPS, "pipeline.yaml": "modules: {m: {uses: ./steps.py#keyed}}"})
+        self.assertEqual(self.client.submit(self.root).wait().outputs("m"), {"by": {"1": 2}})
 
 
 unittest.main()
