@@ -83,22 +83,25 @@ def path_rule(line: str, directory: Path) -> PathRule:
 def rules_in_file(file: Path, directory: Path) -> list[PathRule]:
     if not file.is_file():
         return []
-    # Git's own files must mean what they mean to Git, which cannot read UTF-16.
-    utf16 = _utf16_codec(file.read_bytes()) if file.name == ".skeinignore" else None
-    encoding, errors = (utf16, "replace") if utf16 else ("utf-8-sig", "surrogateescape")
-    lines = file.read_text(encoding, errors).split("\n")
+    if file.name == ".skeinignore":
+        text = _strict_text(file)
+    else:
+        # Git's own files must mean what they mean to Git, which cannot read UTF-16.
+        text = file.read_text("utf-8-sig", "surrogateescape")
+    lines = text.split("\n")
     return [path_rule(line, directory) for line in lines if line.strip() and line[0] != "#"]
 
 
-def _utf16_codec(content: bytes) -> str | None:
-    """Recognises UTF-16 by its byte-order mark, or by the zero byte of an ASCII first character."""
-    if len(content) < 2 or content.startswith((b"\xff\xfe\0\0", b"\0\0")):
-        return None
-    if content.startswith((b"\xff\xfe", b"\xfe\xff")):
-        return "utf-16"
-    if content[0] == 0:
-        return "utf-16-be"
-    return "utf-16-le" if content[1] == 0 and len(content) % 2 == 0 else None
+def _strict_text(file: Path) -> str:
+    """Refuses invalid text, since a pattern that matches nothing would let its files be sent."""
+    has_mark = file.read_bytes().startswith((b"\xff\xfe", b"\xfe\xff"))
+    try:
+        text = file.read_text("utf-16" if has_mark else "utf-8-sig")
+    except UnicodeError:
+        text = None
+    if text is None or "\0" in text:
+        raise LocalFileError(f"{file} is not valid text; save it as UTF-8")
+    return text
 
 
 def rules_match(rules: Sequence[PathRule], path: Path, is_directory: bool) -> bool:

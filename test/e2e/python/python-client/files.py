@@ -45,10 +45,13 @@ class Files(ClientTest):
 
     def test_source_with_ignore_files_in_utf16(self):
         pipeline = self.write_tree("pipeline.json", ".")
-        for codec in ("utf-16", "utf-16-le", "utf-16-be"):
-            rules = "notes.md\r\ndocs\r\n".encode(codec)
-            self.write({".skeinignore": rules, "sub/.gitignore": "m.h".encode(codec)})
-            self.assert_same(pipeline)
+        rules = "notes.md\r\ndocs\r\n"
+        self.write({".skeinignore": rules.encode("utf-16")})
+        self.write({"sub/.gitignore": "m.h".encode("utf-16")})
+        self.assert_same(pipeline)
+        self.write({".skeinignore": rules.encode("utf-16-le")})
+        with self.assertRaisesRegex(Exception, "save it as UTF-8"):
+            self.client.submit(pipeline)
 
     def test_source_patterns(self):
         patterns = [
@@ -110,10 +113,11 @@ class Files(ClientTest):
             frames("1 2").download(self.root)
 
     def test_the_warnings_of_a_submission_reach_the_caller(self):
-        self.write({"sheet.csv": "sample,unit\na,µl\n".encode("cp1252")})
+        self.write({"sheet.csv": "Run 42\nsample,unit\na,ml\n"})
         module = {"foreach": "${{ params.sheet }}", "run": "true"}
-        pipeline = {"params": {"sheet": {"type": "table"}}, "modules": {"a": module}}
-        with self.assertWarnsRegex(UserWarning, "1252") as seen:
+        sheet = {"type": "table", "columns": {"sample": "string"}}
+        pipeline = {"params": {"sheet": sheet}, "modules": {"a": module}}
+        with self.assertWarnsRegex(UserWarning, "header in row 2") as seen:
             self.client.submit(pipeline, params={"sheet": str(self.root / "sheet.csv")}).wait()
         self.assertEqual(seen.filename, __file__)
 
