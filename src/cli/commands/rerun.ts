@@ -110,7 +110,8 @@ async function submitRerun(
     params,
   };
   try {
-    return await write('POST /api/v1/runs/{run}:rerun', { ...target, body });
+    const accepted = await write('POST /api/v1/runs/{run}:rerun', { ...target, body });
+    return accepted.repaired ?? accepted;
   } catch (error) {
     if (isSkeinError(error, 'RUN_REPAIRED')) return error.message;
     throw error;

@@ -2,7 +2,7 @@
 import type { FastifyReply } from 'fastify';
 import * as z from 'zod';
 import type { RunId } from '../../core/lib/ids.ts';
-import { SkeinError } from '../../errors.ts';
+import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { NodeApi, ReadOptions, SubmitAnswer } from '../../runtime/api.ts';
 import { sendLarge } from '../server/large-json.ts';
 import * as queue from '../views/queue.ts';
@@ -129,15 +129,20 @@ export const runOperations = [
             shares: services.blobs.shares,
             requestKey: write.requestKey,
           });
-      if (params === undefined && outdated === undefined)
-        return accepted(
-          reply,
-          await services.api.rerun(run, {
-            ...options,
-            ...(skipRepaired && { skipRepaired }),
-            ...submission,
-          }),
-        );
+      if (params === undefined && outdated === undefined) {
+        const given = { ...options, ...(skipRepaired && { skipRepaired }), ...submission };
+        try {
+          return accepted(reply, await services.api.rerun(run, given));
+        } catch (error) {
+          if (skipRepaired || !isSkeinError(error, 'RUN_REPAIRED')) throw error;
+          // Asking again starts nothing, and gives the repair that there is.
+          const { repair } = await services.api.summary(run, { consistency: 'strong' });
+          if (repair === undefined) throw error;
+          const runId = repair.runId as SubmitAnswer['runId'];
+          const answer = { runId, requestKey: write.requestKey ?? '', duplicate: true };
+          return { ...accepted(reply, answer), repaired: error.message };
+        }
+      }
       const isPartial = options.failedOnly === true || (options.modules ?? []).length > 0;
       if (outdated && (isPartial || skipRepaired || outdated.spec.origin === undefined))
         throw outdated.refusal;

@@ -515,6 +515,9 @@ export const acceptedSchema = z
       .string()
       .exactOptional()
       .meta({ description: 'The name of the task, if a trigger has just started one' }),
+    repaired: z.string().exactOptional().meta({
+      description: 'Why a rerun has started nothing. `runId` is then the earlier repair',
+    }),
     warnings: z.array(z.string()).exactOptional().meta({
       description:
         'Warnings about tables, and what the run does differently because the cluster does not support a feature',
