@@ -237,7 +237,7 @@ export class WebhookReceiver {
         failure = error;
       }
       if (performance.now() > givesUpAt || (await isOvertaken())) throw failure;
-      // The commit may be gone for good, so the later deliveries do not wait for it.
+      // The commit may no longer exist, so later deliveries do not wait for it.
       if (push !== undefined && failure?.code === 'SOURCE_FETCH_FAILED') turn.end();
       await sleep(PREPARE_RETRY_MS, undefined, { signal: this.#closing.signal });
     }
