@@ -3,13 +3,18 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import test from 'node:test';
 import { withCheckedVariables } from '../../src/import/checked-variables.ts';
+import { lacks } from '../support/portable.ts';
 import { importWritten } from './written.ts';
 
-const skip = process.platform === 'win32';
+const skip = process.platform === 'win32' || lacks('bash');
 
 function outcomeOf(script: string, shell: string, env = {}): [number | null, string, string] {
   const options = { env: { PATH: process.env['PATH'], ...env }, encoding: 'utf8' } as const;
-  const { status, stdout, stderr } = spawnSync(shell, ['-ec', script], options);
+  // If its standard input is a socket, Bash reads the user's .bashrc.
+  const { status, stdout, stderr } = spawnSync(shell, ['-ec', script], {
+    ...options,
+    stdio: ['ignore', 'pipe', 'pipe'],
+  });
   return [status, stdout, stderr];
 }
 
