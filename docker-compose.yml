@@ -37,8 +37,6 @@ x-environment: &environment
   SKEIN_P2P_PORT: '9000'
   # Without a terminal, a node would log JSON. For a log collector, set SKEIN_LOG_FORMAT=json.
   SKEIN_LOG_FORMAT: ${SKEIN_LOG_FORMAT:-pretty}
-  # Docker stores the log, so it must not show the token.
-  SKEIN_HIDE_TOKEN: '1'
   # All nodes share one machine's cores.
   SKEIN_SLOTS: ${SKEIN_SLOTS:-2}
 

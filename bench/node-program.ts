@@ -143,6 +143,7 @@ const node = await createNode({
   p2pHost: ['127.0.0.1'],
   p2pPort: { port: 0, fixed: false },
   httpPort: { port: 0, fixed: false },
+  localTrust: true,
   observer: {
     notify: ({ event, message, data }) => {
       if (event === 'state-captured')

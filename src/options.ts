@@ -151,8 +151,7 @@ export interface NodeOptions extends ElasticOptions, IsolationOptions {
   readonly hookHost?: string;
   /**
    * A secret bearer token that every HTTP request over TCP must carry. If it is '', the token is
-   * read from `httpTokenFile`. In that case, the user who runs the node needs no token, provided
-   * that the operating system can identify the caller.
+   * read from `httpTokenFile`.
    * @default ''
    */
   readonly httpToken: string;
@@ -297,7 +296,7 @@ export interface NodeOptions extends ElasticOptions, IsolationOptions {
    */
   readonly logFormat: LogFormat | 'auto';
   /**
-   * Whether the start banner omits a newly generated HTTP token.
+   * Whether the start banner omits the login link.
    * @default false
    */
   readonly hideToken?: boolean;

@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 
 const script = fileURLToPath(new URL('../../dist/node.js', import.meta.url));
-/** Only on Linux does a node recognise its own user, so requests carry a token. */
+/** The token of the demo's nodes, which every request carries. */
 const token = randomBytes(32).toString('hex');
 /** The user's settings are meant for another cluster, and could make these nodes join it. */
 const inherited = Object.fromEntries(

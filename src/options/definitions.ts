@@ -465,17 +465,24 @@ const optionDefinitions = [
     group: 'Isolation',
     fallback: "the node's user",
     meaning:
-      'Run modules as this user, who cannot read the cluster key or control the node. It implies `--no-local-trust`. The node refuses to start if it cannot switch users.',
+      'Run modules as this user, who cannot read the cluster key or control the node. The node refuses to start if it cannot switch users.',
     reference: 'src/options/reference/module-user.md',
+  },
+  {
+    flag: 'local-trust',
+    env: 'SKEIN_LOCAL_TRUST',
+    group: 'Isolation',
+    fallback: 'every TCP client needs a token or a login',
+    meaning:
+      "Treat TCP connections from the node's own user and root as an admin's, without a token. The Unix socket never needs one.",
+    reference: 'src/options/reference/local-trust.md',
   },
   {
     flag: 'no-local-trust',
     env: 'SKEIN_NO_LOCAL_TRUST',
     group: 'Isolation',
-    fallback: "the node's user and root need no token",
-    meaning:
-      "Reject HTTP requests over TCP without a token, even from the node's own user and root. The Unix socket needs none.",
-    reference: 'src/options/reference/no-local-trust.md',
+    fallback: 'off',
+    meaning: 'Override `--local-trust`, wherever that is set.',
   },
   {
     flag: 'allow-container-option',
@@ -669,9 +676,8 @@ const optionDefinitions = [
     flag: 'hide-token',
     env: 'SKEIN_HIDE_TOKEN',
     group: 'Logging',
-    fallback: 'the banner of the `pretty` format shows a new token once',
-    meaning:
-      'Remove a newly generated HTTP token from the start banner, for output that is stored.',
+    fallback: 'the banner has a login link on a terminal',
+    meaning: 'Omit the login link from the start banner, for a terminal that is recorded.',
   },
   {
     flag: '',

@@ -30,7 +30,7 @@ export interface IsolationOptions {
   /**
    * Whether programs of the node's user and of root need no token over TCP. With `moduleUser`, they
    * always need one.
-   * @default true
+   * @default false
    */
   readonly localTrust?: boolean;
   /**
@@ -53,11 +53,13 @@ export function resolveIsolation(one: ReadOption, many: ReadList): IsolationOpti
   const moduleNice = one('module-nice', parseNice, MODULE_NICE_DEFAULT);
   const allowContainerOptions = many('allow-container-option', parseContainerOption);
   const allowContainerVolumes = many('allow-container-volume', parseContainerVolume);
+  const localTrust = one('local-trust', parseSwitch, false);
+  const noLocalTrust = one('no-local-trust', parseSwitch, false);
   return {
     ...(one('enforce-limits', parseSwitch, false) && { enforceLimits: true }),
     ...(moduleUser !== '' && { moduleUser }),
     ...(moduleNice !== MODULE_NICE_DEFAULT && { moduleNice }),
-    ...(one('no-local-trust', parseSwitch, false) && { localTrust: false }),
+    ...(localTrust && !noLocalTrust && { localTrust }),
     ...(allowContainerOptions.length > 0 && { allowContainerOptions }),
     ...(allowContainerVolumes.length > 0 && { allowContainerVolumes }),
   };
@@ -68,7 +70,7 @@ export function resolveIsolation(one: ReadOption, many: ReadList): IsolationOpti
  * node or the container engine open a connection, so a node with a module user never trusts them.
  */
 export function trustsLocalUsers({
-  localTrust = true,
+  localTrust = false,
   moduleUser = '',
 }: IsolationOptions): boolean {
   return localTrust && moduleUser === '';

@@ -63,7 +63,7 @@ export const nodeCapabilities = struct({
   enforcesLimits: trailing(flag),
   /** The user who runs the modules (`--module-user`). Absent if it is the node's own user. */
   moduleUser: trailing(name),
-  /** Whether even the node's own user needs a token over TCP (`--no-local-trust`). */
+  /** Whether even the node's own user needs a token over TCP, as it does without `--local-trust`. */
   noLocalTrust: trailing(flag),
   /** The directory of each share (`--share`), by name. A usable one is also among the `tools`. */
   shares: trailing(textMap(text(limits.SHARE_ROOT_LENGTH_MAX), limits.SHARES_MAX)),

@@ -279,5 +279,5 @@ async function accessOf(
   });
   for (const message of token.warnings)
     observer.notify({ level: 'warn', event: 'http-token', message });
-  return httpAccess(token, options.httpHost, trustsLocalUsers(options));
+  return httpAccess(token, trustsLocalUsers(options));
 }

@@ -1,4 +1,6 @@
 /** Serves the HTTP API of a real node. */
+import { tryOr } from '../errors.ts';
+import { writeHttpNote } from '../io/data-dir/http-note.ts';
 import type { FollowedRepositories } from '../features/repositories/start.ts';
 import type { Shares } from '../features/shares/start.ts';
 import type { Triggers } from '../features/triggers/start.ts';
@@ -40,7 +42,7 @@ export interface NodeServices {
   readonly started: Promise<void>;
 }
 
-export function serveHttp(
+export async function serveHttp(
   basis: Basis,
   access: HttpAccess,
   transport: Libp2pTransport,
@@ -50,7 +52,7 @@ export function serveHttp(
   const { observer } = extras;
   const { runtime, api, blobs, place, submissions, secrets, secretOf } = services;
   const { auditOutbox, rotator, shares, triggers, repositories } = services;
-  return listenHttp({
+  const listener = await listenHttp({
     api,
     blobs,
     observer,
@@ -100,4 +102,10 @@ export function serveHttp(
     socket: { server: dataDir.server },
     started: services.started,
   });
+  // A full disk must not keep the node from starting. Clients then try the usual token files.
+  tryOr(
+    () => writeHttpNote(dataDir.path, { port: listener.port, tokenFile: access.tokenFile }),
+    undefined,
+  );
+  return listener;
 }

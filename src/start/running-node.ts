@@ -48,8 +48,11 @@ export interface RunningNode {
   readonly https?: { readonly url: string; readonly fingerprint: string };
   /** A description of who may use the HTTP API, or '' if HTTP over TCP is disabled. */
   readonly httpAccess: string;
-  /** The HTTP token, set only if this start generated it and clients will need it. Secret. */
-  readonly newHttpToken?: string;
+  /**
+   * Returns a new link that logs one browser in as an admin, and is valid until the node stops. It
+   * is absent if HTTP over TCP is disabled. The link is secret.
+   */
+  loginLink?(): string;
   readonly socketPath: string;
   readonly dataDir: string;
   /** Adds or updates a trigger that follows a repository, as `skein trigger add --repo` does. */

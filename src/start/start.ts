@@ -111,7 +111,7 @@ async function assemble(
     ...(http?.https === undefined ? {} : { https: http.https }),
     ...(triggers.hookUrl === undefined ? {} : { hookUrl: triggers.hookUrl }),
     httpAccess: access?.shown ?? '',
-    ...(access?.newToken === undefined ? {} : { newHttpToken: access.newToken }),
+    ...(http && { loginLink: http.loginLink }),
     socketPath: dataDir.socketPath,
     dataDir: dataDir.path,
     follow: (request) => repositories.follow(request, name),

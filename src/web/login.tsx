@@ -1,7 +1,4 @@
-/**
- * The login form. Only the user who runs the node, in a browser on the same host, does not need to
- * log in.
- */
+/** The login page, which every browser without a session gets. */
 import { signal } from '@preact/signals';
 import type { TargetedSubmitEvent } from 'preact';
 import { call } from './api/api.ts';
@@ -26,6 +23,10 @@ export function Login() {
       <form class="card stack" onSubmit={submit}>
         <Logo />
         <h1>Log in to Skein</h1>
+        <p>
+          On the node’s machine, run <code>skein open</code>. It logs you in, or prints a login
+          link. Elsewhere, enter a token.
+        </p>
         <label class="form-row">
           Token
           <span class={loginError.value === '' ? 'field' : 'field invalid'}>
@@ -42,9 +43,8 @@ export function Login() {
         </button>
       </form>
       <p class="soft">
-        No token? Run <code>skein open --print</code> on the node for a login link, or ask an
-        administrator for a token from <code>skein token create</code>. The node’s own token is in
-        the file <code>http.token</code>, next to the cluster key.
+        An administrator can create a token for you with <code>skein token create</code>. The node’s
+        own token is in the file <code>http.token</code>, next to the cluster key.
       </p>
     </main>
   );

@@ -186,6 +186,7 @@ export function curlOf(
         : ['--data-binary @FILE'];
   return [
     'curl',
+    '-H "Authorization: Bearer $SKEIN_HTTP_TOKEN"',
     ...(answer?.[0] === 'text/event-stream' ? ['-N'] : []),
     ...(answer?.[0] === 'application/octet-stream' ? ['-o FILE'] : []),
     ...(method === 'GET' ? [] : [`-X ${method}`]),

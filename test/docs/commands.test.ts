@@ -183,7 +183,9 @@ test('documented commands succeed against a running node [full]', async (t) => {
         /\/runs\/(\S+)/.exec(stdout)?.[1] ?? /^[0-9a-z]+-[0-9a-f]{32}$/m.exec(stdout)?.[0] ?? runId;
       return { code, output: stdout + stderr };
     }
-    const local = real.replaceAll('~/.local/share', bed.env['XDG_DATA_HOME'] ?? '');
+    const local = real
+      .replaceAll('~/.local/share', bed.env['XDG_DATA_HOME'] ?? '')
+      .replaceAll('~/.config', bed.env['XDG_CONFIG_HOME'] ?? '');
     return shell(local.replace(/^curl /, 'curl --fail -s '), bed.env);
   };
   for (const { text, page, line } of commands.filter((command) => !isStart(command.text))) {

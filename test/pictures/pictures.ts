@@ -94,7 +94,7 @@ export async function takePictures(
   }
 }
 
-/** Follows a login link, because the sample nodes require a token from every HTTP client. */
+/** Follows a login link. */
 async function logIn(context: BrowserContext, cluster: SampleCluster): Promise<void> {
   const page = await context.newPage();
   await page.goto(await cluster.skein(['open', '--print']));

@@ -14,6 +14,7 @@ import {
 } from '../../src/web/operations.ts';
 
 const origin = 'http://127.0.0.1:8080';
+const curl = 'curl -H "Authorization: Bearer $SKEIN_HTTP_TOKEN"';
 
 async function documented(): Promise<ApiDocument> {
   return (await testServer().request({ url: '/api/v1/openapi.json' })).json<ApiDocument>();
@@ -46,12 +47,12 @@ test('the API reference builds a curl command for every operation and fills in t
   assert.ok(lines.every((line) => !line.includes('{run}') && !line.includes('undefined')));
   const lineOf = (path: string, method: string): string =>
     lines[operations.findIndex((one) => one.path === path && one.method === method)]!;
-  assert.equal(lineOf('/api/v1/status', 'GET'), `curl '${origin}/api/v1/status'`);
+  assert.equal(lineOf('/api/v1/status', 'GET'), `${curl} '${origin}/api/v1/status'`);
   assert.equal(
     lineOf('/api/v1/runs/{run}:cancel', 'POST'),
-    `curl -X POST -H 'content-type: application/json' -d '{"reason":"the disk is being replaced"}' '${origin}/api/v1/runs/it'\\''s:cancel'`,
+    `${curl} -X POST -H 'content-type: application/json' -d '{"reason":"the disk is being replaced"}' '${origin}/api/v1/runs/it'\\''s:cancel'`,
   );
-  assert.equal(lineOf('/api/v1/events', 'GET'), `curl -N '${origin}/api/v1/events'`);
+  assert.equal(lineOf('/api/v1/events', 'GET'), `${curl} -N '${origin}/api/v1/events'`);
 });
 
 test('the API reference lists fields with their types and supports searching for operations', async () => {

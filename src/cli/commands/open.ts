@@ -1,5 +1,5 @@
 /**
- * `skein open`: opens a node's web UI in a browser. If the browser has to log in, it gets a
+ * `skein open`: opens a node's web UI in a browser. The browser logs in with a
  * single-use link that expires after a minute.
  */
 import { spawn } from 'node:child_process';
@@ -12,11 +12,9 @@ import { line, type CliIo } from '../io.ts';
 import { defineCommand } from '../command.ts';
 import { connectionOptions } from '../options.ts';
 
-const ANSWER_MS = 2000;
-
 export const openCommand = defineCommand({
   usage: 'open',
-  summary: 'Open the web UI in a browser',
+  summary: 'Open the web UI in a browser, and log in',
   details: [
     'If no browser is available, as over SSH, a login link is printed instead. Set `BROWSER` to choose the browser.',
   ],
@@ -54,7 +52,11 @@ export const openCommand = defineCommand({
       return;
     }
     line(io.stdout, `Opening ${url}`);
-    const target = (await isOpenToUs(url)) ? url : pointerTo(`${url}/#login=${link.login}`, io);
+    const login = `${url}/#login=${link.login}`;
+    // A confined browser, such as a snap, cannot read the file that points to the link.
+    if (io.stdout.isTTY)
+      line(io.stdout, `If no page opens, use this link within a minute: ${login}`);
+    const target = pointerTo(login, io);
     const [program = '', ...args] = browser;
     const child = spawn(program, [...args, target], { stdio: 'ignore', detached: true });
     child.unref();
@@ -81,17 +83,6 @@ function browserOf({ env, stdout }: CliIo): readonly string[] | undefined {
   if (process.platform === 'darwin') return ['open'];
   if (process.platform === 'win32') return ['explorer'];
   return (env['DISPLAY'] ?? env['WAYLAND_DISPLAY'] ?? '') === '' ? undefined : ['xdg-open'];
-}
-
-/**
- * Whether the web UI works without a login, which is the case if the node can identify the caller
- * as its own user.
- */
-async function isOpenToUs(url: string): Promise<boolean> {
-  return fetch(`${url}/api/v1/status`, { signal: AbortSignal.timeout(ANSWER_MS) }).then(
-    ({ ok }) => ok,
-    () => false,
-  );
 }
 
 /**

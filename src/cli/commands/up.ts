@@ -32,7 +32,7 @@ export const upCommand = defineCommand({
   usage: 'up',
   summary: 'Start a node (the default command)',
   details: [
-    'The node joins the nodes that share its cluster key and name, or starts a new cluster. On a terminal, it prints the address of the web UI and the command that adds another node. Otherwise it logs one JSON object per line, which never contains a key or token.',
+    'The node joins the nodes that share its cluster key and name, or starts a new cluster. On a terminal, it prints a login link for the web UI and the command that adds another node. Otherwise it logs one JSON object per line, which never contains a key or token.',
     'A node that is alone and finds a cluster with another key says how to join it. Paste the line from `skein invite` into its terminal, or run that line in another one.',
     'Ctrl-C or SIGTERM drains the node: its modules finish or are requeued, and it leaves the cluster. A second Ctrl-C or SIGTERM stops it immediately. SIGUSR1 and SIGUSR2, with which batch systems warn a job, also drain it.',
     'Each option can also be set in the environment, for example `SKEIN_DATA_DIR` for `--data-dir`. The variable for `--fence` is `SKEIN_FENCE_COMMAND`. To save an option in the configuration file, use `skein config set`.',
@@ -92,7 +92,7 @@ function flagValues(values: Readonly<Record<string, unknown>>): FlagValues {
     const isNegated = flag.startsWith('no-');
     const value = values[camel(isNegated ? flag.slice('no-'.length) : flag)];
     if (isNegated) return value === false ? [[flag, true] as const] : [];
-    return value === undefined ? [] : [[flag, value] as const];
+    return value === undefined || value === false ? [] : [[flag, value] as const];
   });
   return Object.fromEntries(found) as FlagValues;
 }
@@ -140,8 +140,8 @@ async function up(
       );
       ({ name, dataDir } = node);
       stopper.started(node);
-      if (isPretty)
-        line(io.stdout, startBlock(node, options, VERSION, painter(hasColour(io, io.stdout))));
+      const paint = painter(hasColour(io, io.stdout));
+      if (isPretty) line(io.stdout, startBlock(node, options, VERSION, paint, io.stdout.isTTY));
       observer.notify({
         // In pretty mode the banner is shown instead, so this event (with the peer ID and all
         // addresses) is logged only at debug level.

@@ -5,19 +5,23 @@ import type { JoinLine, RunningNode } from '../../start/running-node.ts';
 import type { NodeOptions } from '../../options.ts';
 import type { Paint } from './render.ts';
 
-/** Formats the banner for a terminal: the node's name, the web UI's address, and the command that adds another node. */
+/**
+ * Formats the banner: the node's name, the web UI's address, and the command that adds another node.
+ * @param isTerminal Only a terminal gets a login link, because other output is usually stored.
+ */
 export function startBlock(
   node: RunningNode,
   options: NodeOptions,
   version: string,
   paint: Paint,
+  isTerminal: boolean,
 ): string {
   const rows: [string, string][] = [
     ['Node', paint('bold', node.name)],
     ['Cluster', node.clusterName],
     ['Data', node.dataDir],
     ...node.joinLines.slice(0, 1).map((best): [string, string] => ['Address', addressOf(best)]),
-    ...httpRows(node, options, paint),
+    ...httpRows(node, isTerminal && options.hideToken !== true, paint),
   ];
   if (node.hookUrl !== undefined) rows.push(['Webhooks', `${node.hookUrl}/hooks/TRIGGER`]);
   return [
@@ -28,14 +32,10 @@ export function startBlock(
   ].join('\n');
 }
 
-function httpRows(
-  { httpUrl, https, httpAccess, newHttpToken }: RunningNode,
-  { hideToken = false }: NodeOptions,
-  paint: Paint,
-): [string, string][] {
+function httpRows(node: RunningNode, hasLogin: boolean, paint: Paint): [string, string][] {
+  const { httpUrl, https, httpAccess } = node;
   if (httpUrl === '') return [];
-  const token: [string, string][] =
-    newHttpToken === undefined || hideToken ? [] : [['Token', `${newHttpToken} (newly generated)`]];
+  const link = (hasLogin ? node.loginLink?.() : undefined) ?? httpUrl;
   const tls: [string, string][] =
     https === undefined
       ? []
@@ -43,7 +43,7 @@ function httpRows(
           ['HTTPS', https.url],
           ['SHA-256', https.fingerprint],
         ];
-  return [['Web UI', paint('bold', httpUrl)], ...tls, ['Access', httpAccess], ...token];
+  return [['Web UI', paint('bold', link)], ...tls, ['Access', httpAccess]];
 }
 
 /** Returns the instructions for adding a node. They contain no secret, because output may be logged. */

@@ -6,6 +6,7 @@
 import { hostname, networkInterfaces } from 'node:os';
 import { dirname, join } from 'node:path';
 import { tryOr } from '../../errors.ts';
+import { tokenFilesOfPort } from '../../io/data-dir/http-note.ts';
 import { knownDataDirs } from '../../io/data-dir/known-dirs.ts';
 import { defaultKeyFile } from '../../io/key/cluster-key.ts';
 import { HTTP_TOKEN_FILE, readHttpToken } from '../../io/key/http-token.ts';
@@ -17,17 +18,14 @@ export function httpTokenFor(url: URL, env: ClientIo['env']): string {
   if (given !== '' || !isThisMachine(url.hostname)) return given;
   const named = env['SKEIN_HTTP_TOKEN_FILE'] ?? '';
   if (named !== '') return readHttpToken(named) ?? '';
-  for (const file of usualFiles(env)) {
+  for (const file of usualFiles(portOf(url), env)) {
     const token = tokenIn(file);
     if (token !== '') return token;
   }
   return '';
 }
 
-/**
- * Returns the token in a file, or '' if it is unreadable. That is not an error, because most local
- * nodes need no token.
- */
+/** Returns the token in a file, or '' if it is unreadable, so that the next file is tried. */
 function tokenIn(file: string): string {
   return tryOr(() => readHttpToken(file) ?? '', '');
 }
@@ -35,7 +33,7 @@ function tokenIn(file: string): string {
 export function isThisMachine(host: string): boolean {
   const name = host.replace(/^\[(.*)\]$/, '$1').toLowerCase();
   return (
-    /^(?:127\.[\d.]+|::1|localhost|.*\.localhost)$/.test(name) ||
+    /^(?:127\.[\d.]+|0\.0\.0\.0|::1?|localhost|.*\.localhost)$/.test(name) ||
     name === hostname().toLowerCase() ||
     Object.values(networkInterfaces()).some((all) => all?.some(({ address }) => address === name))
   );
@@ -43,17 +41,23 @@ export function isThisMachine(host: string): boolean {
 
 /** Whether another user listens on the port. This reads the host's whole table of sockets. */
 export function isTakenByOthers(url: URL): boolean {
-  const port = Number(url.port === '' ? (url.protocol === 'https:' ? 443 : 80) : url.port);
   const own = process.geteuid?.();
-  return listeningUsers(port).some((uid) => uid !== own && uid !== 0);
+  return listeningUsers(portOf(url)).some((uid) => uid !== own && uid !== 0);
+}
+
+function portOf(url: URL): number {
+  return Number(url.port === '' ? (url.protocol === 'https:' ? 443 : 80) : url.port);
 }
 
 /** Returns the paths where this user's nodes may store their token, most likely first. */
-function usualFiles(env: ClientIo['env']): string[] {
+function usualFiles(port: number, env: ClientIo['env']): string[] {
   const set = (name: string): string | undefined => (env[name] === '' ? undefined : env[name]);
   const folder = set('SKEIN_DATA_DIR');
-  const dataDirs = folder === undefined ? knownDataDirs(env) : [folder];
-  return [dirname(set('SKEIN_KEY_FILE') ?? defaultKeyFile(env)), ...dataDirs].map((place) =>
-    join(place, HTTP_TOKEN_FILE),
-  );
+  const known = knownDataDirs(env);
+  const dataDirs = folder === undefined ? known : [folder];
+  const places = [dirname(set('SKEIN_KEY_FILE') ?? defaultKeyFile(env)), ...dataDirs];
+  return [
+    ...tokenFilesOfPort([...dataDirs, ...known], port),
+    ...places.map((place) => join(place, HTTP_TOKEN_FILE)),
+  ];
 }

@@ -12,62 +12,27 @@ export interface HttpAccess {
   readonly userOf: (socket: Socket) => Promise<number | undefined>;
   /** A one-line description of who has access, for the start banner. */
   readonly shown: string;
-  /**
-   * The token to show to the user once. It is set only if the token was just created and some
-   * client will need it.
-   */
-  readonly newToken?: string;
 }
 
 /**
  * Returns the access policy for HTTP over TCP. If the token comes from SKEIN_HTTP_TOKEN, even local
  * clients must send it, because the user may run a proxy that relies on this check.
- * @param trustsLocal False if local programs need a token too (`--no-local-trust`).
+ * @param trustsLocal Whether programs of this user and root need no token (`--local-trust`).
  */
-export async function httpAccess(
-  token: HttpToken,
-  host: string,
-  trustsLocal = true,
-): Promise<HttpAccess> {
+export async function httpAccess(token: HttpToken, trustsLocal: boolean): Promise<HttpAccess> {
   const { text, source, path } = token;
   const users = new PeerUsers();
   const userOf = (socket: Socket): Promise<number | undefined> => users.userOf(socket);
-  if (source === 'environment') {
-    return {
-      userOf,
-      token: text,
-      tokenFile: path,
-      isTrusted: async () => false,
-      shown: 'clients with the token in SKEIN_HTTP_TOKEN',
-    };
-  }
-  if (!trustsLocal)
-    return {
-      userOf,
-      token: text,
-      tokenFile: path,
-      isTrusted: async () => false,
-      shown: `clients with the token in ${path}; log in to the web UI with \`skein open\``,
-    };
-  const trusted = await trustedUsers();
-  const isTrusted = async (socket: Socket): Promise<boolean> => {
-    const uid = trusted.size === 0 ? undefined : await userOf(socket);
-    return uid !== undefined && trusted.has(uid);
-  };
-  const isNeeded = trusted.size === 0 || !isLoopbackHost(host);
+  const trusted = trustsLocal && source !== 'environment' ? await trustedUsers() : new Set();
+  const place = source === 'environment' ? 'SKEIN_HTTP_TOKEN' : path;
   return {
     token: text,
     tokenFile: path,
-    isTrusted,
     userOf,
+    isTrusted: async (socket) => trusted.size > 0 && trusted.has(await userOf(socket)),
     shown:
       trusted.size === 0
-        ? `clients with the token in ${path} (local users cannot be identified on this system)`
-        : `local programs of this user or root; other clients need the token in ${path}`,
-    ...(source === 'created' && isNeeded ? { newToken: text } : {}),
+        ? `log in with \`skein open\`, or use the token in ${place}`
+        : `local programs of this user or root; other clients need the token in ${place}`,
   };
-}
-
-function isLoopbackHost(host: string): boolean {
-  return /^(?:127\.|localhost$|::1$)/.test(host);
 }

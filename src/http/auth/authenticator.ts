@@ -1,6 +1,6 @@
 /**
  * Determines who sent a request. The node's owner is anyone who can open the Unix socket, has the
- * node's own token, or is a trusted local program. Everybody else needs a cluster token.
+ * node's own token, or is a local program under `--local-trust`. Everybody else needs a cluster token.
  */
 import { timingSafeEqual } from 'node:crypto';
 import type { Socket } from 'node:net';
@@ -41,6 +41,11 @@ export class Authenticator {
     this.#init = init;
   }
 
+  /** The identity of the user who runs the node. */
+  get user(): Identity {
+    return this.#owner(this.#user);
+  }
+
   /**
    * Returns the caller, or undefined if the request has no credentials.
    * @throws SkeinError UNAUTHORISED or LIMIT_EXCEEDED if its token is wrong.
@@ -53,7 +58,7 @@ export class Authenticator {
 
   async #identify(request: FastifyRequest): Promise<Identity | undefined> {
     const { isLocalSocket } = this.#init;
-    if (isLocalSocket(request)) return this.#owner(this.#user);
+    if (isLocalSocket(request)) return this.user;
     const token = /^Bearer (.+)$/i.exec(request.headers.authorization ?? '')?.[1];
     const identity = token === undefined ? undefined : await this.ofToken(token, request);
     if (identity !== undefined) return identity;
@@ -62,7 +67,7 @@ export class Authenticator {
     if (token === undefined || !isClusterToken(token)) {
       const session = await this.#ofSession(request);
       if (session !== undefined) return session;
-      if (await this.#needsNoToken(request)) return this.#owner(this.#user);
+      if (await this.#needsNoToken(request)) return this.user;
     }
     if (token === undefined) return undefined;
     throw this.failed(

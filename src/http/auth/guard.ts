@@ -56,7 +56,7 @@ export async function guard(request: FastifyRequest, init: GuardInit): Promise<C
   if (caller === undefined)
     throw new SkeinError('UNAUTHORISED', 'A bearer token is required: Authorization: Bearer …', {
       status: 401,
-      hint: 'Ask the owner of the node for a token from `skein token create`, or for the one in the file http.token beside the cluster key. The CLI reads it from SKEIN_HTTP_TOKEN, and needs no token for a local node of the same user.',
+      hint: "Send a token from `skein token create`, or the one in the file http.token beside the cluster key. The CLI reads it from SKEIN_HTTP_TOKEN. On the node's machine, the socket node.sock needs no token, and `skein open` logs a browser in.",
     });
   init.rates.count(caller);
   // A request without a role matches no operation, and is answered with 404 or 405.

@@ -43,9 +43,9 @@ export class Sessions {
   }
 
   /** Returns a new one-time login code, which grants the rights of its creator. */
-  newLink(identity: Identity): string {
+  newLink(identity: Identity, validMs = LINK_MS): string {
     const login = randomBytes(24).toString('base64url');
-    addBounded(this.#links, LINKS_MAX, login, { until: this.#now() + LINK_MS, identity });
+    addBounded(this.#links, LINKS_MAX, login, { until: this.#now() + validMs, identity });
     return login;
   }
 

@@ -79,10 +79,8 @@ export const sessionOperations = [
 
 function refusal(isLink: boolean): SkeinError {
   return isLink
-    ? new SkeinError(
-        'UNAUTHORISED',
-        'This login link was already used or has expired (links are valid for one minute)',
-        { hint: 'Run `skein open --print` to get a new link.' },
-      )
+    ? new SkeinError('UNAUTHORISED', 'This login link was already used or has expired', {
+        hint: 'Run `skein open` to log in, or `skein open --print` to get a new link.',
+      })
     : new SkeinError('UNAUTHORISED', 'The token is not valid for this node');
 }

@@ -63,6 +63,8 @@ export interface HttpListener {
   /** The URLs that the node tells other nodes, starting with `url`. */
   readonly urls: readonly string[];
   readonly port: number;
+  /** Returns a new link that logs one browser in as the node's user. */
+  readonly loginLink: () => string;
   /**
    * Ends event streams, gives open requests a moment to finish, and closes the server. Idempotent.
    */
@@ -117,7 +119,8 @@ export async function listenHttp(init: ListenInit): Promise<HttpListener> {
   const urls = pageUrls(init.host, port, certificate)
     .filter(({ length }) => length <= NAME_LENGTH_MAX)
     .slice(0, HTTP_URLS_MAX);
-  const listener = { url, urls, port, close: () => (closing ??= close()) };
+  const loginLink = (): string => `${url}/#login=${app.newOwnerLogin()}`;
+  const listener = { url, urls, port, loginLink, close: () => (closing ??= close()) };
   if (certificate === undefined) return listener;
   const httpsUrl = httpsUrls(init.host, port, certificate)[0]!;
   return { ...listener, https: { url: httpsUrl, fingerprint: certificate.leaf.fingerprint256 } };

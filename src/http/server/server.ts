@@ -39,6 +39,13 @@ import type { AuthServices, HttpInit, Services } from './services.ts';
 import { SubmissionBodies } from './submission-bodies.ts';
 import { bodyError } from './body-errors.ts';
 
+declare module 'fastify' {
+  interface FastifyInstance {
+    /** Returns a one-time login code for the node's user, which lasts as long as the server. */
+    newOwnerLogin(): string;
+  }
+}
+
 export function newApp(bodyLimit = HTTP_BODY_BYTES_MAX): FastifyInstance {
   return fastify({
     bodyLimit,
@@ -155,6 +162,7 @@ function protect(app: FastifyInstance, init: HttpInit): AuthServices {
       tokens?.watch(caller.sha256, reply.raw);
   });
   app.addHook('onClose', async () => tokens?.close());
+  app.decorate('newOwnerLogin', () => sessions.newLink(authenticator.user, Infinity));
   if (clusterAccess !== undefined) auditChanges(app, clusterAccess);
   const admits = (request: FastifyRequest): Promise<boolean> => isAdmitted(request, guardInit);
   return { nodeId, sessions, authenticator, isLocalSocket, isAdmitted: admits };

@@ -1,6 +1,6 @@
 /** Tests what `skein open` prints and which address it passes to the browser. */
 import assert from 'node:assert/strict';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
 import { until } from '../../e2e/support/until.ts';
@@ -20,7 +20,7 @@ test('`skein open` prints a login link if --print is given or no browser is avai
   }
 });
 
-test('`skein open` omits the token from the URL when the browser belongs to the same user', async (t) => {
+test('`skein open` logs the browser in through a private file, which other users cannot read', async (t) => {
   const bed = new TestBed(t);
   const { listener } = await bed.serve();
   const program = join(bed.home, 'browser');
@@ -31,7 +31,9 @@ test('`skein open` omits the token from the URL when the browser belongs to the 
   const { code, stdout } = await bed.run(['open'], { env: { BROWSER: program } });
   assert.deepEqual([code, stdout], [0, `Opening ${listener.url}\n`]);
   await until('the browser has started', async () => existsSync(got));
-  assert.equal(readFileSync(got, 'utf8'), listener.url);
+  const pointer = readFileSync(got, 'utf8');
+  assert.equal(statSync(pointer).mode & 0o777, 0o600);
+  assert.ok(readFileSync(pointer, 'utf8').includes(`url=${listener.url}/#login=`));
   const missing = await bed.run(['open'], { env: { BROWSER: join(bed.home, 'none') } });
   assert.equal(missing.code, 2);
   assert.match(missing.stderr, /Cannot start a browser.*\n.*skein open --print/);

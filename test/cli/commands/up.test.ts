@@ -35,7 +35,7 @@ function fakeStart(isNewKey: boolean, overrides: Partial<RunningNode> = {}) {
     joinLines: [isNewKey ? { text, textWithKey: `SKEIN_KEY=${secret} ${text}` } : { text }],
     httpUrl: 'http://127.0.0.1:8080',
     httpAccess: 'anyone with the token in /config/http.token',
-    ...(isNewKey ? { newHttpToken: 'new-token-of-http' } : {}),
+    loginLink: () => 'http://127.0.0.1:8080/#login=secret-code',
     socketPath: '/data/0/node.sock',
     dataDir: '/data/0',
     stop: (mode) => {
@@ -69,9 +69,8 @@ test('on a terminal, the startup banner shows the web UI address and suggests `s
       '  Cluster  skein',
       '  Data     /data/0',
       '  Address  /ip4/192.168.1.5/tcp/9000',
-      '  Web UI   http://127.0.0.1:8080',
+      '  Web UI   http://127.0.0.1:8080/#login=secret-code',
       '  Access   anyone with the token in /config/http.token',
-      '  Token    new-token-of-http (newly generated)',
       '',
       'To add a node, run `node dist/node.js invite` in another terminal.',
       '',
@@ -94,17 +93,33 @@ test('`skein up` does not print an existing cluster key', async (t) => {
   assert.equal(stdout.includes(secret), false);
 });
 
-test('a piped banner shows a new token, unless SKEIN_HIDE_TOKEN is set', async (t) => {
+test('the banner has a login link only on a terminal, and not with SKEIN_HIDE_TOKEN', async (t) => {
   const bed = new TestBed(t);
-  const banner = async (env: Record<string, string>): Promise<string> => {
+  const banner = async (tty: boolean, env: Record<string, string> = {}): Promise<string> => {
     const { startNode, exit } = fakeStart(true);
-    const running = bed.start(['up', '--log-format', 'pretty'], { startNode, env });
+    const running = bed.start(['up', '--log-format', 'pretty'], { startNode, tty, env });
     await running.saw(/add a node/);
     exit.resolve({ code: 0 });
     return (await running.done).stdout;
   };
-  assert.match(await banner({}), /Token +new-token-of-http/);
-  assert.doesNotMatch(await banner({ SKEIN_HIDE_TOKEN: '1' }), /new-token-of-http/);
+  assert.match(await banner(true), /#login=secret-code/);
+  assert.doesNotMatch(await banner(false), /secret-code/);
+  assert.doesNotMatch(await banner(true, { SKEIN_HIDE_TOKEN: '1' }), /secret-code/);
+});
+
+test('local trust is off unless --local-trust turns it on', async (t) => {
+  const bed = new TestBed(t);
+  const trusts = async (flags: string[], env: Record<string, string> = {}): Promise<boolean> => {
+    const { startNode, exit, given } = fakeStart(false);
+    exit.resolve({ code: 0 });
+    assert.equal((await bed.run(['up', ...flags], { startNode, env })).code, 0);
+    return given[0]!.localTrust === true;
+  };
+  assert.equal(await trusts([]), false);
+  assert.equal(await trusts(['--local-trust']), true);
+  assert.equal(await trusts([], { SKEIN_LOCAL_TRUST: '1' }), true);
+  assert.equal(await trusts(['--no-local-trust'], { SKEIN_LOCAL_TRUST: '1' }), false);
+  assert.equal(await trusts(['--no-local-trust', '--hide-token']), false);
 });
 
 test('the startup banner shows the preferred address, with a warning if it is loopback', async (t) => {
@@ -157,7 +172,7 @@ test('without a terminal, `skein up` prints JSON lines and omits the cluster key
     .map((line) => String(line['msg']));
   assert.match(warnings[0] ?? '', /SKEIN_SLTOS is not known; did you mean SKEIN_SLOTS\?/);
   assert.equal(started?.['httpAccess'], 'anyone with the token in /config/http.token');
-  assert.equal(stdout.includes('new-token-of-http'), false);
+  assert.equal(stdout.includes('secret-code'), false);
   const [options] = given;
   assert.deepEqual(
     [options?.name, options?.bootstrap, options?.mdns, options?.vote, options?.labels],

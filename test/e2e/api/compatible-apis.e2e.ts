@@ -16,7 +16,8 @@ import { until } from '../support/until.ts';
 
 const missing = ['curl', 'jq'].find((name) => spawnSync(name, ['--version']).status !== 0);
 const skip = missing && `${missing} is not installed`;
-const args = ['--tls-self-signed'];
+/** These scripts send no token. */
+const args = ['--tls-self-signed', '--local-trust'];
 const POST = "-X POST -H 'Content-Type: application/json'";
 
 /** Runs shell commands in which `$HTTP` and `$HTTPS` are the addresses of a node. */

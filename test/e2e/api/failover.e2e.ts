@@ -59,11 +59,11 @@ const COLUMNS: Readonly<Record<string, Column>> = {
   },
   upload: {
     trigger: /^POST \/api\/v1\/blobs(?:\?|$)/,
-    async check(client, { cluster, nodeUrl }) {
+    async check(client, { cluster }) {
       const content = randomBytes(FILE_BYTES);
       const { moduleList } = await cluster.final(await submitCopy(cluster, client, content));
       const { cid } = moduleList[0]!.files['result']!;
-      const copy = await fetch(`${nodeUrl}/api/v1/blobs/${cid}/content`);
+      const copy = await cluster.node('n0').fetch(`/api/v1/blobs/${cid}/content`);
       assert.ok(content.equals(await copy.bytes()));
     },
   },

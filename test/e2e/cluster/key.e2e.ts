@@ -34,8 +34,7 @@ scenario(
     await cluster.ready();
 
     await step('the key is not served over TCP', async () => {
-      const { httpUrl } = await cluster.node('n0').status();
-      const response = await fetch(`${httpUrl}/api/v1/key`);
+      const response = await cluster.node('n0').fetch('/api/v1/key');
       assert.ok(!response.ok && !(await response.text()).includes(first));
     });
 

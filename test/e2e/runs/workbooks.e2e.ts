@@ -51,14 +51,11 @@ scenario(
     });
 
     await step('an upload over HTTP', async () => {
-      const upload = await fetch(
-        new URL('/api/v1/blobs', String(node.event('node-started')!['httpUrl'])),
-        {
-          method: 'POST',
-          headers: { 'content-type': 'application/octet-stream' },
-          body: readFileSync(workbook),
-        },
-      );
+      const upload = await node.fetch('/api/v1/blobs', {
+        method: 'POST',
+        headers: { 'content-type': 'application/octet-stream' },
+        body: readFileSync(workbook),
+      });
       const { cid } = (await upload.json()) as { cid: string };
       const body = {
         pipeline: JSON.stringify(pipeline),

@@ -5,7 +5,8 @@
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { after, before } from 'node:test';
-import { chromium, type Browser, type Page } from 'playwright-core';
+import { chromium, type Browser, type BrowserContext, type Page } from 'playwright-core';
+import type { LoginLinkJson } from '../../../src/http/routes/session.ts';
 import { findChromium } from '../../sim/html/support/chromium.ts';
 import type { TestNode } from './test-node.ts';
 import { PATIENCE_MS } from './until.ts';
@@ -34,8 +35,20 @@ export interface Tab {
   readonly wrong: string[];
 }
 
-/** Opens a tab with its own cookies. */
+async function logIn(context: BrowserContext, node: TestNode): Promise<void> {
+  const { login, urls } = (await node.ask('POST', '/api/v1/session:link')).body as LoginLinkJson;
+  const answer = await context.request.post(`${urls[0]}/api/v1/session`, { data: { login } });
+  assert.ok(answer.ok(), await answer.text());
+}
+
+/** Opens a tab with its own cookies, logged in as the node's user. */
 export async function openPage(node: TestNode, path: string, width?: number): Promise<Tab> {
+  const { httpUrl } = await node.status();
+  return openAddress(`${httpUrl}${path}`, width, node);
+}
+
+/** Opens a tab that has not logged in. */
+export async function openAsVisitor(node: TestNode, path: string, width?: number): Promise<Tab> {
   const { httpUrl } = await node.status();
   return openAddress(`${httpUrl}${path}`, width);
 }
@@ -45,6 +58,7 @@ export async function openTabs(node: TestNode, path: string, count: number): Pro
   const { httpUrl } = await node.status();
   const context = await browser.newContext(still);
   context.setDefaultTimeout(PATIENCE_MS);
+  await logIn(context, node);
   return Promise.all(
     Array.from({ length: count }, async () => {
       const page = await context.newPage();
@@ -54,8 +68,11 @@ export async function openTabs(node: TestNode, path: string, count: number): Pro
   );
 }
 
-/** Opens a URL. For a `file:` URL, every network request counts as an error. */
-export async function openAddress(address: string, width = 1200): Promise<Tab> {
+/**
+ * Opens a URL. For a `file:` URL, every network request counts as an error.
+ * @param node The node to log in to first.
+ */
+export async function openAddress(address: string, width = 1200, node?: TestNode): Promise<Tab> {
   const wrong: string[] = [];
   const page = await browser.newPage({ ...still, viewport: { width, height: 740 } });
   page.setDefaultTimeout(PATIENCE_MS);
@@ -70,6 +87,7 @@ export async function openAddress(address: string, width = 1200): Promise<Tab> {
     const { origin } = new URL(request.url());
     if (origin !== new URL(address).origin) wrong.push(request.url());
   });
+  if (node !== undefined) await logIn(page.context(), node);
   await page.goto(address);
   return { page, wrong };
 }

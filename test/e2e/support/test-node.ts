@@ -6,6 +6,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { request } from 'node:http';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
+import { httpTokenFor } from '../../../src/client/connection/http-token.ts';
 import { socketPathOf } from '../../../src/io/paths.ts';
 import type { StatusJson } from '../../../src/http/views/cluster.ts';
 import { plainEnvironment } from '../../support/environment.ts';
@@ -84,6 +85,7 @@ export class TestNode {
   ended: Ended | undefined;
   readonly #child: ChildProcess;
   readonly socketPath: string;
+  readonly #env: Readonly<Record<string, string>>;
   #errors = '';
 
   constructor(init: TestNodeInit) {
@@ -93,6 +95,7 @@ export class TestNode {
     this.dataDir = init.dataDir;
     this.mark = init.mark;
     const env = { ...plainEnvironment(), ...init.env, SKEIN_LOG_FORMAT: 'json', [MARK]: init.mark };
+    this.#env = { ...env, SKEIN_DATA_DIR: init.dataDir };
     this.socketPath = socketPathOf(init.dataDir, env);
     const [command = '', ...args] = [
       ...(init.prefix ?? []),
@@ -127,6 +130,22 @@ export class TestNode {
   /** The node's stderr, which is empty unless something is badly wrong. */
   get errors(): string {
     return this.#errors;
+  }
+
+  /** The node's own token, which TCP clients need. The node must have started. */
+  get token(): string {
+    return httpTokenFor(this.#httpUrl, this.#env);
+  }
+
+  get #httpUrl(): URL {
+    return new URL(String(this.event('node-started')!['httpUrl']));
+  }
+
+  /** Sends a request over TCP, with the node's own token. */
+  fetch(path: string, init: RequestInit = {}): Promise<Response> {
+    const headers = new Headers(init.headers);
+    headers.set('authorization', `Bearer ${this.token}`);
+    return fetch(new URL(path, this.#httpUrl), { ...init, headers });
   }
 
   kill(signal: NodeJS.Signals): void {

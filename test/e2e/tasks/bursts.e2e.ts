@@ -42,6 +42,8 @@ scenario('bursts of jobs', { size: 3, profile: 'default' }, async (cluster, step
   const leader = await cluster.leader();
   const nodes = [leader, ...cluster.others(leader)];
   const api = await Promise.all(nodes.map(async (node) => (await node.status()).httpUrl));
+  // The clients find the token of these nodes as they would the user's.
+  Object.assign(process.env, cluster.env);
   const skein = connect({ api });
   await cli(cluster, leader, `trigger add ${TASKS}#echo`);
 

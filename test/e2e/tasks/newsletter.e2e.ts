@@ -59,7 +59,7 @@ scenario(
     const tasks = join(import.meta.dirname, 'newsletter/tasks.ts');
     await cli(cluster, await cluster.leader(), `trigger add ${tasks} --all`);
     const api = await Promise.all(cluster.alive.map(async (node) => (await node.status()).httpUrl));
-    const skein = connect({ api });
+    const skein = connect({ api, token: cluster.alive[0]!.token });
     const args = [outbox, String(USERS), ...api];
 
     const countUnfinished = async (): Promise<number> => {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import type { LoginLinkJson } from '../../../src/http/routes/session.ts';
-import { assertAccessible, assertFits, noBrowser, openPage } from '../support/browser.ts';
+import { assertAccessible, assertFits, noBrowser, openAsVisitor } from '../support/browser.ts';
 import { scenario } from '../support/scenario.ts';
 
 /** A token from the environment is required even from local clients. */
@@ -31,11 +31,11 @@ scenario(
 
     await step('a login link works once, and its token is removed from the URL', async () => {
       const link = await linked();
-      const { page, wrong } = await openPage(node, link);
+      const { page, wrong } = await openAsVisitor(node, link);
       await page.getByText('Connected to n0').waitFor();
       assert.equal(new URL(page.url()).hash, '');
       assert.deepEqual(wrong, []);
-      const second = await openPage(node, link);
+      const second = await openAsVisitor(node, link);
       await second.page.getByText('This login link was already used or has expired').waitFor();
       await second.page.getByRole('heading', { name: 'Log in to Skein' }).waitFor();
       await Promise.all([page.close(), second.page.close()]);
@@ -44,7 +44,7 @@ scenario(
     await step(
       'the / key searches runs and modules, and the ? key lists keyboard shortcuts',
       async () => {
-        const { page, wrong } = await openPage(node, await linked());
+        const { page, wrong } = await openAsVisitor(node, await linked());
         await page.getByText('Connected to n0').waitFor();
         await page.keyboard.press('/');
         const search = page.getByLabel(
@@ -75,7 +75,7 @@ scenario(
     await step(
       'the API page finds an operation, tries it and gives a working shell command',
       async () => {
-        const { page, wrong } = await openPage(node, await linked(), 360);
+        const { page, wrong } = await openAsVisitor(node, await linked(), 360);
         await page.getByRole('button', { name: 'More', exact: true }).click();
         await page.getByRole('link', { name: 'API reference' }).click();
         await page.getByRole('dialog').waitFor({ state: 'detached' });
@@ -83,8 +83,7 @@ scenario(
         await search.fill('post queue:pause');
         await page.getByText('/api/v1/queue:pause').click();
         const line = await page.getByText(/^curl /).textContent();
-        const header = `-H 'authorization: Bearer ${token}'`;
-        const { stdout } = await shell('sh', ['-c', `${line} -s ${header}`]);
+        const { stdout } = await shell('sh', ['-c', `SKEIN_HTTP_TOKEN=${token}; ${line} -s`]);
         assert.equal((JSON.parse(stdout) as { changed: boolean }).changed, true);
         await page.locator('.sidebar').getByText('Paused').waitFor({ state: 'attached' });
         await search.fill('get status');
@@ -102,7 +101,7 @@ scenario(
       const second = await cluster.launch('n1');
       await cluster.ready();
       const { body } = await node.ask('POST', '/api/v1/tokens', { name: 'guest', role: 'viewer' });
-      const { page } = await openPage(node, '/');
+      const { page } = await openAsVisitor(node, '/');
       await page.getByLabel('Token').fill('wrong');
       await page.getByRole('button', { name: 'Log in' }).click();
       await page.getByRole('alert').getByText('The token is not valid').waitFor();
@@ -113,7 +112,7 @@ scenario(
       await page.getByRole('link', { name: 'API reference' }).click();
       const health = page.getByRole('status', { name: 'Cluster health' });
       await health.getByText('Tolerates 1 failure').waitFor();
-      const { page: other } = await openPage(second, '/machines');
+      const { page: other } = await openAsVisitor(second, '/machines');
       await other.getByText('Connected to n1').waitFor();
 
       await cluster.redundant();

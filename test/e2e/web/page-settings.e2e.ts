@@ -14,7 +14,7 @@ import type { CompiledTriggerJson } from '../../../src/features/triggers/http/tr
 import type { LoginLinkJson } from '../../../src/http/routes/session.ts';
 import type { RunListJson } from '../../../src/http/views/run-lists.ts';
 import type { ModuleJson } from '../../../src/http/views/runs.ts';
-import { assertAccessible, assertFits, noBrowser, openPage } from '../support/browser.ts';
+import { assertAccessible, assertFits, noBrowser, openAsVisitor } from '../support/browser.ts';
 import { runCli } from '../support/cli.ts';
 import { scenario } from '../support/scenario.ts';
 import { until } from '../support/until.ts';
@@ -80,7 +80,7 @@ scenario(
     }
     const { httpUrl } = await node.status();
     const { login } = (await node.ask('POST', '/api/v1/session:link')).body as LoginLinkJson;
-    const { page, wrong } = await openPage(node, `/new#login=${login}`);
+    const { page, wrong } = await openAsVisitor(node, `/new#login=${login}`);
     const outputsOf = async (name: string, module: string): Promise<unknown> => {
       await page.waitForURL(/\/runs\//);
       const { runs } = await node.get<RunListJson>(`/api/v1/runs?name=${name}&consistency=strong`);
@@ -339,7 +339,7 @@ modules: { read: { run: 'true' } }`;
     );
 
     await step('a viewer’s controls are disabled, with the reason', async () => {
-      const viewer = await openPage(node, '/schedules', 390);
+      const viewer = await openAsVisitor(node, '/schedules', 390);
       await viewer.page.getByLabel('Token').fill(token);
       await viewer.page.getByLabel('Token').press('Enter');
       const assertDisabled = async (...names: readonly string[]): Promise<void> => {

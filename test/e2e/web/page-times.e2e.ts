@@ -13,8 +13,7 @@ import { until } from '../support/until.ts';
 
 /** All that a stream has said so far. */
 async function follow(node: TestNode, query: string): Promise<readonly StreamEvent[]> {
-  const { httpUrl } = await node.status();
-  const { body } = await fetch(`${httpUrl}/api/v1/events${query}`);
+  const { body } = await node.fetch(`/api/v1/events${query}`);
   const heard: StreamEvent[] = [];
   const parser = new EventParser();
   void (async () => {
@@ -25,8 +24,7 @@ async function follow(node: TestNode, query: string): Promise<readonly StreamEve
 }
 
 async function tell(node: TestNode, verb: string, body: unknown = {}): Promise<void> {
-  const { httpUrl } = await node.status();
-  const { ok } = await fetch(`${httpUrl}/api/v1/${verb}`, {
+  const { ok } = await node.fetch(`/api/v1/${verb}`, {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
     body: JSON.stringify(body),

@@ -37,7 +37,7 @@ test(
 );
 
 test('a module user turns off local trust', () => {
-  const flags = [{}, { 'no-local-trust': true }, { 'module-user': 'job' }];
+  const flags = [{ 'local-trust': true }, {}, { 'local-trust': true, 'module-user': 'job' }];
   assert.deepEqual(
     flags.map((one) => trustsLocalUsers(resolveOptions(one, {}))),
     [true, false, false],

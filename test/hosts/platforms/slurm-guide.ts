@@ -66,7 +66,9 @@ function temporaryDirs(): string[] {
 
 function workers(count: number): Promise<NodeJson[]> {
   return until(`${count} nodes have joined`, async () => {
-    const response = await fetch('http://127.0.0.1:8080/api/v1/nodes');
+    const token = readFileSync(join(home, '.config/skein/http.token'), 'utf8').trim();
+    const headers = { authorization: `Bearer ${token}` };
+    const response = await fetch('http://127.0.0.1:8080/api/v1/nodes', { headers });
     const { nodes } = (await response.json()) as { nodes: NodeJson[] };
     const joined = nodes.filter((node) => node.capabilities.temporary && node.state === 'alive');
     return joined.length === count && joined;

@@ -1,8 +1,8 @@
-/** Over real TCP sockets, only programs of the node's own user get in without a token. */
+/** Over real TCP sockets, a token is needed, except by the node's own user under local trust. */
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { chmodSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
@@ -13,6 +13,7 @@ import { httpTokenFor } from '../../../src/client/connection/http-token.ts';
 import { isSkeinError } from '../../../src/errors.ts';
 import { httpAccess } from '../../../src/http/auth/access.ts';
 import { listenHttp } from '../../../src/http/server/listen.ts';
+import { writeHttpNote } from '../../../src/io/data-dir/http-note.ts';
 import { loadHttpToken, type HttpToken } from '../../../src/io/key/http-token.ts';
 import { trustedUsers } from '../../../src/io/peer-user.ts';
 import { FakeNode, fakeSpec } from '../../support/fake-node.ts';
@@ -42,7 +43,7 @@ async function listen(
     version: '0',
     host,
     port: { port: 0, fixed: false },
-    ...(await httpAccess(token, host, trustsLocal)),
+    ...(await httpAccess(token, trustsLocal)),
   });
   t.after(() => listener.close());
   return listener;
@@ -55,7 +56,7 @@ async function statusOf(url: string, headers: Record<string, string> = {}): Prom
 }
 
 test(
-  "requests from the node's OS user need no valid token unless they are forwarded",
+  "under local trust, requests from the node's OS user need no valid token unless they are forwarded",
   { skip: apart },
   async (t) => {
     const { url } = await listen(t);
@@ -87,6 +88,17 @@ test("without local trust, the node's own user needs the token, except for healt
   assert.equal(await statusOf(url), 401);
   assert.equal(await statusOf(url, { authorization: `Bearer ${TOKEN}` }), 200);
   assert.equal((await fetch(`${url}/livez`, { method: 'HEAD' })).status, 200);
+});
+
+test("the banner's login link works once, however late", async (t) => {
+  const { url, loginLink } = await listen(t, 'file', '127.0.0.1', false);
+  const body = JSON.stringify({ login: loginLink().replace(`${url}/#login=`, '') });
+  t.mock.timers.enable({ apis: ['Date'], now: Date.now() + 86_400_000 });
+  const init = { method: 'POST', headers: { 'content-type': 'application/json' }, body };
+  const first = await fetch(`${url}/api/v1/session`, init);
+  const cookie = first.headers.get('set-cookie')!.split(';')[0]!;
+  assert.equal(await statusOf(url, { cookie }), 200);
+  assert.equal((await fetch(`${url}/api/v1/session`, init)).ok, false);
 });
 
 test('every client must authenticate if a token is explicitly configured', async (t) => {
@@ -189,6 +201,22 @@ test('the CLI finds the token of a local node and never sends it to another host
   writeFileSync(path, 'short');
   assert.equal(httpTokenFor(local, env), inDataDir, 'a file that holds none is passed over');
   assert.throws(() => httpTokenFor(local, { SKEIN_HTTP_TOKEN_FILE: path }), /at least 16/);
+});
+
+test('a client uses the token of the local node that listens on the port', (t) => {
+  const home = folder(t);
+  const env = { XDG_CONFIG_HOME: home, XDG_DATA_HOME: join(home, 'data') };
+  const [first, second] = ['skein', 'other'].map((name, at) => {
+    const dataDir = join(home, 'data', 'skein', String(at));
+    mkdirSync(dataDir, { recursive: true });
+    const keyFile = join(home, name, 'cluster.key');
+    const { text, path } = loadHttpToken({ token: '', tokenFile: '', keyFile, dataDir });
+    writeHttpNote(dataDir, { port: 8080 + at, tokenFile: path });
+    return text;
+  });
+  assert.equal(httpTokenFor(new URL('http://127.0.0.1:8080'), env), first);
+  assert.equal(httpTokenFor(new URL('http://127.0.0.1:8081'), env), second);
+  assert.equal(httpTokenFor(new URL('http://192.0.2.1:8081'), env), '');
 });
 
 test("a token from a file is not sent to another user's server", { skip: root }, async (t) => {

@@ -129,8 +129,12 @@ class Connector:
             return Connection(endpoint, local, "")
         if self._pins and endpoint.scheme != "https":
             raise UntrustedError("a fingerprint is pinned, but this address uses plain HTTP")
-        token = self._token or local_token(endpoint.host, endpoint.port)
         connected = socket.create_connection((endpoint.host, endpoint.port), _CONNECT_SECONDS)
+        try:
+            token = self._token or local_token(connected)
+        except BaseException:
+            connected.close()
+            raise
         connected.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         if endpoint.scheme == "https":
             connected = self._secure(connected, endpoint.host)

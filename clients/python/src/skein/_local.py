@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import hashlib
 import ipaddress
+import json
 import os
 import socket
 import stat
@@ -30,6 +31,10 @@ def known_data_dirs() -> list[Path]:
     """Returns SKEIN_DATA_DIR, or else the data directories that this user's nodes have used."""
     if os.environ.get("SKEIN_DATA_DIR"):
         return [Path(os.path.abspath(os.environ["SKEIN_DATA_DIR"]))]
+    return _used_data_dirs()
+
+
+def _used_data_dirs() -> list[Path]:
     root = _xdg_directory("XDG_DATA_HOME", "LOCALAPPDATA", ".local/share")
     numbered = [path for path in root.glob("*") if path.name.isdecimal()]
     named = []
@@ -102,9 +107,22 @@ def _is_port_of_another_user(port: int) -> bool:
     return False
 
 
-def local_token(host: str, port: int) -> str:
+def _token_files_of_port(port: int) -> list[Path]:
+    """Returns the token files of the nodes that have listened on a port, the last one first."""
+    found = []
+    for directory in {*known_data_dirs(), *_used_data_dirs()}:
+        with contextlib.suppress(OSError, ValueError):
+            path = directory / "http.json"
+            note = json.loads(path.read_bytes())
+            if note["port"] == port and note["tokenFile"]:
+                found.append((path.stat().st_mtime, Path(note["tokenFile"])))
+    return [path for _, path in sorted(found, reverse=True)]
+
+
+def local_token(connection: socket.socket) -> str:
     """Returns the token from this user's token files, but only for this user's local nodes."""
-    is_local = is_loopback(host) or host == socket.gethostname().lower()
+    address, port = connection.getpeername()[:2]
+    is_local = is_loopback(address) or address == connection.getsockname()[0]
     if not is_local or _is_port_of_another_user(port):
         return ""
     named = os.environ.get("SKEIN_HTTP_TOKEN_FILE")
@@ -115,7 +133,8 @@ def local_token(host: str, port: int) -> str:
             raise ConfigurationError(f"SKEIN_HTTP_TOKEN_FILE: cannot read {named}") from error
     key_file = os.environ.get("SKEIN_KEY_FILE")
     usual = _xdg_directory("XDG_CONFIG_HOME", "APPDATA", ".config")
-    for directory in [Path(key_file).parent if key_file else usual, *known_data_dirs()]:
+    places = [Path(key_file).parent if key_file else usual, *known_data_dirs()]
+    for path in _token_files_of_port(port) + [place / "http.token" for place in places]:
         with contextlib.suppress(OSError, UnicodeError):
-            return (directory / "http.token").read_text("ascii").strip()
+            return path.read_text("ascii").strip()
     return ""

@@ -10,7 +10,7 @@ export const installOptions = {
   '--system': 'Set up a system service, which requires root (the default for root)',
   '--run-as <user>': 'Run the system service as this user (default: the user who ran sudo)',
   '--data-dir <dir>': `Use this data directory (${DATA_DIR_DEFAULT})`,
-  '--isolate': 'Run modules as another user, enforce their limits, and turn off local trust',
+  '--isolate': 'Run modules as another user, and enforce their limits',
   '--no-isolate': 'End the isolation of an installed service',
   '--module-user <user>':
     'Run modules as this user with --isolate. The user is created if missing (default: skein-module)',

@@ -107,6 +107,6 @@ export class Reminders {
     const leader = await this.cluster.leader();
     const nodes = [leader, ...this.cluster.others(leader)];
     const api = await Promise.all(nodes.map(async (node) => (await node.status()).httpUrl));
-    this.client = connect({ api });
+    this.client = connect({ api, token: leader.token });
   }
 }
