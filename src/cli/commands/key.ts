@@ -107,7 +107,7 @@ const accept = defineCommand({
     checkExists(dataDir);
     const key = keyToAccept(io, flags, waiting);
     const recorded = await readKeyring(dataDir).catch(() => undefined);
-    const isInUse = recorded?.isConfirmed === true && recorded.key === key;
+    const isInUse = recorded?.hasConfirmed(key) === true;
     try {
       // An unused acceptance would let the node return to this key after a rotation.
       if (isInUse) clearAcceptedKey(dataDir);

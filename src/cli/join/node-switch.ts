@@ -58,8 +58,8 @@ export function optionsToJoin(
 }
 
 /**
- * A node takes its cluster's state along, and the others may need its vote and its files. So it does
- * not leave them until the user restarts it. Offline nodes count, because the state is theirs too.
+ * The other nodes may need this one's vote and its files, also those that are offline now. So it does
+ * not leave them until the user restarts it.
  * @throws SkeinError OPTION_INVALID if the node shares a cluster with others, but not with an inviter.
  */
 export function refuseToLeaveOthers({ inviters }: JoinRequest, { api }: RunningNode): void {
@@ -72,7 +72,7 @@ export function refuseToLeaveOthers({ inviters }: JoinRequest, { api }: RunningN
   throw usageError(
     `The node is in a cluster with ${formatList(others)}, so it moves only at its next start`,
     [
-      "It would take that cluster's runs, triggers and secrets along, and the nodes that stay could lose their quorum.",
+      'The nodes that stay could lose their quorum, and files that only this node has.',
       `To stay, save the current key again before the node stops: ${skein} invite | ${skein} join`,
       `To move, stop it ${restartAdvice()}`,
     ].join('\n'),

@@ -3,6 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { isSkeinError, type SkeinError } from '../../errors.ts';
 import { fingerprintOf } from '../../io/key/cluster-key.ts';
 import type { JoinRequest } from '../../io/key/join-request.ts';
+import { leavesItsCluster } from '../../io/key/saved-invitation.ts';
 import { programName } from '../../io/program-name.ts';
 import type { Client } from '../../client/client.ts';
 import { runningNodeKey } from '../client/node-key.ts';
@@ -41,7 +42,8 @@ export async function joinRunningNode(
   const inviters = (list?.nodes ?? []).filter(
     ({ nodeId, state }) => request.inviters.includes(nodeId) && state !== 'dead',
   );
-  if (hasKey && inviters.length > 0) {
+  // A node that was given the key by hand sees the inviter, but still waits for its own cluster.
+  if (hasKey && inviters.length > 0 && !leavesItsCluster(dataDir, request.fingerprint)) {
     line(io.stdout, `${node} is already in ${cluster}.`);
     if (inviters.some(({ self }) => self))
       line(io.stdout, `The invitation is its own. ${OWN_INVITATION_ADVICE}`);

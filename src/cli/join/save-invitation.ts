@@ -55,7 +55,7 @@ export async function saveInvitation(
   writeConfig(path, text);
   let saved: SavedKey;
   try {
-    saved = saveClusterKey({ key, keyFile, dataDir, env: io.env });
+    saved = saveClusterKey({ key, keyFile, dataDir, inviters, env: io.env });
   } catch (error) {
     // With the new settings and the old key, the node would belong to neither cluster.
     writeConfig(path, before);
@@ -63,10 +63,11 @@ export async function saveInvitation(
   }
   line(io.stdout, `Reached the cluster "${clusterName}" at ${addresses.join(', ')}.`);
   line(io.stdout, `Saved the key in ${saved.path} and the settings in ${path}.`);
-  if (saved.previousPath !== '')
+  if (saved.previousPath !== '') line(io.stdout, `The previous key is in ${saved.previousPath}.`);
+  for (const directory of saved.leaving)
     line(
       io.stdout,
-      `The previous key is in ${saved.previousPath}. Runs stored on this host are kept, and are merged into the cluster.`,
+      `The node in ${directory} belongs to another cluster. It sets that cluster's runs, triggers and secrets aside when it moves.`,
     );
   for (const member of members)
     if (member.isFirewalled === true)

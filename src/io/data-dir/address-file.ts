@@ -41,7 +41,7 @@ export class AddressFile implements AddressStore {
 
   load(): readonly SavedPeer[] {
     if (!existsSync(this.#path)) return [];
-    const book = this.#read();
+    const book = readBook(this.#path);
     if (book === undefined) {
       this.#observer.notify({
         level: 'warn',
@@ -65,15 +65,6 @@ export class AddressFile implements AddressStore {
     return this.#saving;
   }
 
-  #read(): z.output<typeof bookSchema> | undefined {
-    try {
-      if (statSync(this.#path).size > FILE_BYTES_MAX) return undefined;
-      return bookSchema.parse(JSON.parse(readFileSync(this.#path, 'utf8')));
-    } catch {
-      return undefined;
-    }
-  }
-
   async #write(peers: readonly SavedPeer[]): Promise<void> {
     const keyFingerprint = fingerprintOf(this.#keyring.key);
     const text = JSON.stringify({ clusterName: this.#clusterName, keyFingerprint, peers });
@@ -81,5 +72,21 @@ export class AddressFile implements AddressStore {
     await writeFile(temporary, `${text}\n`, { mode: 0o600, flush: true });
     await rename(temporary, this.#path);
     await syncDirectory(this.#keyring.dataDir);
+  }
+}
+
+/** Returns the IDs of the peers that a node had before it used the key with this fingerprint. */
+export function savedPeersBefore(dataDir: string, keyFingerprint: string): string[] {
+  const book = readBook(join(dataDir, ADDRESS_FILE));
+  if (book === undefined || book.keyFingerprint === keyFingerprint) return [];
+  return book.peers.map(({ node }) => node);
+}
+
+function readBook(path: string): z.output<typeof bookSchema> | undefined {
+  try {
+    if (statSync(path).size > FILE_BYTES_MAX) return undefined;
+    return bookSchema.parse(JSON.parse(readFileSync(path, 'utf8')));
+  } catch {
+    return undefined;
   }
 }

@@ -12,6 +12,7 @@ import { clearAcceptedKey, isKeyAccepted } from './accepted-key.ts';
 import { loadClusterKey, pskOf, type ClusterKey, type ClusterKeyInit } from './cluster-key.ts';
 import { Keyring } from './keyring.ts';
 import { keepRetiredKey, readRetiredKeys } from './retired-keys.ts';
+import { followInvitation } from './saved-invitation.ts';
 
 export interface ChosenKey {
   /** The key to use. Its `source` and `path` describe the key that the node was given. */
@@ -27,7 +28,8 @@ export function chooseKey(dataDir: string, init: ClusterKeyInit): ChosenKey {
   const recorded = Keyring.read(dataDir);
   const given = loadClusterKey({ ...init, ...(recorded && { initial: lastingKey(recorded) }) });
   try {
-    const keyring = recorded ?? Keyring.create(dataDir, given.text, given.path);
+    const aside = followInvitation(dataDir, given.text);
+    const keyring = Keyring.read(dataDir) ?? Keyring.create(dataDir, given.text, given.path);
     const isDefaultFile = given.path !== '' && (init.keyFile ?? '') === '';
     // Giving the old key again corrects a mistake. Falling back to the default file does not.
     const isCorrected =
@@ -40,6 +42,10 @@ export function chooseKey(dataDir: string, init: ClusterKeyInit): ChosenKey {
     }
     if (isCorrected) keyring.confirm();
     const notes = reconcile(keyring, given, isDefaultFile);
+    if (aside !== '')
+      notes.push(
+        `this node has left its cluster, and starts empty; that cluster's runs, triggers and secrets are in ${aside}`,
+      );
     if (keyring.key === given.text) {
       keyring.setKeyFile(given.path);
       useAcceptance(keyring);

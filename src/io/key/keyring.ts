@@ -135,6 +135,10 @@ export class Keyring {
     return [...this.earlierKeys.slice(lastReplaced + 1), this.key];
   }
 
+  hasConfirmed(key: string): boolean {
+    return this.isConfirmed && this.key === key;
+  }
+
   wasRotatedOut(key: string): boolean {
     return this.#state.earlier.some((old) => old.key === key && old.rotation !== undefined);
   }

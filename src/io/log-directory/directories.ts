@@ -77,7 +77,7 @@ function asideName(dataDir: string, now: number): string {
   return free;
 }
 
-function syncFolder(folder: string): void {
+export function syncFolder(folder: string): void {
   // Windows cannot sync directories. Skipping the sync is safe there, because renames are
   // journalled.
   if (process.platform === 'win32') return;

@@ -89,6 +89,37 @@ test('a running node joins with an invitation', { timeout: TEST_MS_MAX }, async 
     assert.doesNotMatch(node.text(), /no existing cluster/);
   });
 
+  await t.test('a member of another cluster leaves its secrets behind', async (t) => {
+    const { home, start, skein } = newUser(t);
+    const first = start([...UP, '--name', 'desk']);
+    await first.saw(/node-started/);
+    const own = /skein1_\S+/.exec(await skein('invite'))![0];
+    const second = start([...UP, '--bootstrap', decodeInvitation(own).addresses[0]!]);
+    await until('the second node', async () => /2 nodes|2 online/.test(await skein('status')));
+
+    const setting = start([...SKEIN, 'secret', 'set', 'BANK']).child;
+    setting.stdin.end('company-password');
+    assert.deepEqual(await once(setting, 'close'), [0, null]);
+    for (const { child } of [second, first]) {
+      child.kill('SIGTERM');
+      await once(child, 'close');
+    }
+
+    assert.match(await skein('join', invitation), /belongs to another cluster/);
+    const moved = start([...UP, '--name', 'desk']);
+    const [aside] = await moved.saw(/\/[^ "]*previous-cluster-[^ "]*/);
+    await until('the move', async () => (await host.skein('node', 'list')).includes('desk'));
+    await host.skein('exec', '--node', 'desk', '--', 'true');
+    assert.doesNotMatch(await host.skein('secret', 'list'), /BANK/);
+
+    const keyFile = join(home, '.config/skein/cluster.key.previous');
+    const old = start([...UP, '--data-dir', aside, '--key-file', keyFile, '--cluster-name', 'skein']);
+    await old.saw(/node-started/);
+    await until('the old secret', async () =>
+      (await skein('secret', 'list', '--data-dir', aside)).includes('BANK'),
+    );
+  });
+
   await t.test('the node reads its terminal only while in the foreground', { skip }, async (t) => {
     const { start, skein } = newUser(t);
     const terminal = start(['script', '-qc', 'bash --norc', '/dev/null']);

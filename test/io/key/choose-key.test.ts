@@ -131,7 +131,7 @@ test('a saved cluster key takes effect at the next startup, and the previous key
   const { start, env } = host(t);
   const { key, keyring } = start();
   keyring.notePeer();
-  const { previousPath } = saveClusterKey({ key: B, env });
+  const { previousPath } = saveClusterKey({ key: B, inviters: [], env });
   assert.equal(readFileSync(previousPath, 'utf8'), `${key.text}\n`);
   assert.equal(start().key.text, B);
 });
@@ -181,6 +181,6 @@ test('a saved cluster key also applies to a data directory outside the default l
   mkdirSync(join(dataDir, 'log'), { recursive: true });
   rememberDataDir(dataDir, env);
   chooseKey(dataDir, { env }).keyring.notePeer();
-  saveClusterKey({ key: B, env });
+  saveClusterKey({ key: B, inviters: [], env });
   assert.equal(chooseKey(dataDir, { env }).key.text, B);
 });

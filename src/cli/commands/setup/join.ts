@@ -25,7 +25,8 @@ export const joinCommand = defineCommand({
   details: [
     'The command performs a handshake with the cluster, saves the key in the key file, and saves the addresses, cluster name and timing profile in the configuration file. From then on, `skein` starts a node of that cluster. If none of the addresses works, it searches the LAN for a member. If no member responds, nothing is changed.',
     "An invitation contains the cluster key. As an argument, it is visible in the process list while the command runs, and stays in the shell's history. To avoid both, pass it on standard input.",
-    'A node of yours that is already running on this host, in a terminal or as a service, drains and restarts in the new cluster. It keeps its runs. The command waits until it has joined. A node that shares a cluster with other nodes moves only at its next start, because it takes their runs and secrets along.',
+    'A node of yours that is already running on this host, in a terminal or as a service, drains and restarts in the new cluster. The command waits until it has joined. A node that shares a cluster with other nodes moves only at its next start, because they may need its vote and its files.',
+    'A node that has always been alone brings its runs, triggers and secrets, and so does one that its own cluster invites back. Any other sets them aside, and joins as a new node.',
   ],
   arguments: {
     invitation: 'The invitation. If it is omitted or `-`, it is read from standard input',
