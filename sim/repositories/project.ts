@@ -1,5 +1,5 @@
 /** A repository that a simulated cluster follows, with its forge, its client and its checkers. */
-import { ownTools } from '../../src/core/cell/spec/builtin-tools.ts';
+import { ISOLATION_TOOL, ownTools } from '../../src/core/cell/spec/builtin-tools.ts';
 import { LEVEL } from '../../src/core/cell/spec/level.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../src/core/cell/state/state.ts';
 import { isApprovalRun } from '../../src/core/cell/state/trigger-runs.ts';
@@ -23,7 +23,10 @@ import { repositorySettings, SimForge, type Push } from './forge.ts';
 import { MAIN, UNFILTERED, type PipelineFile } from './pipeline-file.ts';
 
 /** Fewer heartbeats make a seed cheaper. */
-export const BUILD_NODES = { capabilities: { tools: ownTools }, timing: { heartbeatMs: 330 } };
+export const BUILD_NODES = {
+  capabilities: { tools: { ...ownTools, [ISOLATION_TOOL]: '' } },
+  timing: { heartbeatMs: 330 },
+};
 /** An outage of this length makes the leader give up a fetch. */
 export const LONG_OUTAGE_MS = COMPILE_RETRY_MS_MAX + 60_000;
 

@@ -2,6 +2,7 @@
 import { hostname } from 'node:os';
 import {
   FIXED_PATH_TOOL,
+  ISOLATION_TOOL,
   nameTool,
   NODE_TOOL,
   nodeToolVersion,
@@ -222,6 +223,7 @@ export async function settle(
       [NODE_TOOL]: nodeToolVersion(identity.nodeId),
       [nameTool(name)]: '',
       ...(fixedPath !== undefined && 'kind' in fixedPath && { [FIXED_PATH_TOOL]: '' }),
+      ...(confinement.user && { [ISOLATION_TOOL]: '' }),
       ...(elastic?.settings?.onBacklog && { [ON_BACKLOG_TOOL]: '' }),
     },
     functions: Object.keys(extras.modules ?? {}).sort(),

@@ -3,14 +3,15 @@
  *
  * @invariant S190 A commit of a followed repository runs at most once for each push of it to a ref,
  *   and for each new base of its pull request.
- * @invariant S191 A fork's commit is fetched and run only after its approval, and only a granted
- *   branch gets a secret.
+ * @invariant S191 A fork's commit is fetched and run only after its approval, it requires an
+ *   isolating node, and only a granted branch gets a secret.
  * @invariant S192 With `overlap: queue` or `replace`, no commit's effects begin after those of a
  *   newer commit of its branch. Reruns, and manual builds in a partition, have no order.
  * @invariant L40 An acknowledged delivery, and the last commit of a polled ref, has a run or a
  *   recorded reason. A fork's commit may give way to a newer one without either.
  * @invariant L41 In the end, the forge's status of each commit agrees with its runs.
  */
+import { ISOLATION_TOOL } from '../../../src/core/cell/spec/builtin-tools.ts';
 import { progressOf } from '../../../src/features/triggers/core/occasions/progress.ts';
 import type { CellState, RunRecord } from '../../../src/core/cell/state/state.ts';
 import type { Execution } from '../../../src/ports/executor.ts';
@@ -109,10 +110,13 @@ export class RepositoryChecker implements Checker {
       this.#report('S191', `${nameOf(revision)} of a fork ${what} without an approval`);
   }
 
-  #started({ runId, spec: { env, effectful }, secrets = [] }: Execution): void {
+  #started({ runId, spec: { env, effectful, requires }, secrets = [] }: Execution): void {
     if (env['REF'] === undefined) return;
     const revision = { ref: env['REF'], commit: env['COMMIT']! };
     this.#demandApproval(revision, 'ran');
+    const { pullRequest } = this.#forge.pushes[this.#positionsOf(revision)[0]!]!.revision;
+    if (pullRequest?.isFork === true && !(ISOLATION_TOOL in requires.tools))
+      this.#report('S191', `${nameOf(revision)} of a fork could have run without isolation`);
     if (secrets.length !== Number(revision.ref === MAIN))
       this.#report('S191', `${nameOf(revision)} got ${secrets.length} secrets`);
     if (!effectful || this.#unordered.has(runId)) return;

@@ -45,5 +45,6 @@ export function repositoryFacts(settings: RepositorySettings): (readonly [string
     ['Polling', pollMs === 0 ? 'off' : `every ${formatDuration(pollMs)}`],
     ['Secrets', allowed.join('; ')],
     ['Approvers', approvers.join(', ')],
+    ['Forks', settings.trustsForks === true ? 'trusted without isolation' : ''],
   ];
 }

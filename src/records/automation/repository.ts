@@ -6,6 +6,7 @@ import {
   NAME_LENGTH_MAX,
 } from '../limits.ts';
 import {
+  added,
   choice,
   flag,
   list,
@@ -73,6 +74,8 @@ export const repositorySettings = struct({
   passFiltered: trailing(flag),
   /** Set if builds skip the modules whose requirements are in the trigger's `unplaceable`. */
   skipsUnplaceable: trailing(flag),
+  /** Whether a fork's code may run on nodes that do not isolate modules. Only an admin can set it. */
+  trustsForks: added(11, flag),
 });
 export type RepositorySettings = Infer<typeof repositorySettings>;
 

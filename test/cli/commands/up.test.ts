@@ -320,7 +320,7 @@ async function invitedNode(bed: TestBed, argv: string[] = [], env: Record<string
   });
   await running.saw(/node-started/);
   const key = Buffer.alloc(32, 7).toString('base64url');
-  saveClusterKey({ key, env: bed.env });
+  saveClusterKey({ key, inviters: ['inviter'], env: bed.env });
   const first = starts[0]!;
   first.api.members = first.api.members.filter(({ self }) => self);
   const requestJoin = (): void =>

@@ -228,6 +228,17 @@ scenario('CI with Gitea', setup, async (cluster, step, t) => {
     assert.deepEqual(noted(), []);
     assert.equal((await runsOf(sha)).length, 1);
     await skein(`runs approve ${asking.runId} approve`);
+    await until('the reason', async () =>
+      (await status(sha, 'pull-request', 'pending')).description.endsWith(
+        'waiting for a node that isolates modules, because the code comes from a fork',
+      ),
+    );
+    const { runId: waiting } = (await runsOf(sha))[0]!;
+    assert.match(await skein(`runs view ${waiting}`), /isolation for a fork's code/);
+    assert.deepEqual(noted(), []);
+    await add('--token-secret TOKEN --poll off --trust-forks');
+    await skein(`runs cancel ${waiting}`);
+    await skein(`runs rerun -d ${waiting}`);
     await status(sha, 'pull-request', 'failure');
     assert.deepEqual(noted(), ['fork two pull-request []']);
     const view = await skein(`runs view ${(await runsOf(sha))[0]!.runId}`);

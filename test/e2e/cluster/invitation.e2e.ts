@@ -113,7 +113,15 @@ test('a running node joins with an invitation', { timeout: TEST_MS_MAX }, async 
     assert.doesNotMatch(await host.skein('secret', 'list'), /BANK/);
 
     const keyFile = join(home, '.config/skein/cluster.key.previous');
-    const old = start([...UP, '--data-dir', aside, '--key-file', keyFile, '--cluster-name', 'skein']);
+    const old = start([
+      ...UP,
+      '--data-dir',
+      aside,
+      '--key-file',
+      keyFile,
+      '--cluster-name',
+      'skein',
+    ]);
     await old.saw(/node-started/);
     await until('the old secret', async () =>
       (await skein('secret', 'list', '--data-dir', aside)).includes('BANK'),

@@ -11,6 +11,7 @@ import type { RunSpec } from '../spec/types.ts';
 import type { CellState, RunRecord } from '../state/state.ts';
 import type { Row } from '../tables/table.ts';
 import { withBuildOfRerun, withForkLimits } from './builds.ts';
+import { withForkIsolation } from './fork-isolation.ts';
 import { secretLimitedTo } from './limits.ts';
 
 /** Returns the name of the trigger whose limited secrets a run may use, if any. */
@@ -39,7 +40,7 @@ export function trustScopeOf(spec: RunSpec): string | undefined {
 
 /** Marks a run that the reducer has made from this trigger if it can be trusted, and limits a fork's. */
 export function withTrust(state: CellState, given: RunSpec, row: Row): RunSpec {
-  const spec = withForkLimits(given);
+  const spec = withForkIsolation(state, withForkLimits(given));
   const { trigger, occasion } = spec;
   const name = trigger && trustedName(state, trigger.name, row);
   const own = occasion?.build?.role === 'pipeline' ? withOwnProcesses(spec) : spec;
@@ -74,7 +75,7 @@ function withOwnProcesses(spec: RunSpec): RunSpec {
  * @param stored The spec that the cell has stored for `before`.
  */
 export function withTrustOfRerun(state: CellState, stored: RunSpec, before: RunRecord): RunSpec {
-  const spec = withBuildOfRerun(state, stored, before.spec);
+  const spec = withForkIsolation(state, withBuildOfRerun(state, stored, before.spec));
   const { trigger, occasion, keepFailed } = spec;
   const { trustedVersion } = before.spec.occasion ?? {};
   if (trigger === undefined || occasion === undefined || trustedVersion === undefined) return spec;

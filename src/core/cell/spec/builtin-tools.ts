@@ -98,6 +98,9 @@ export const MUSL_TOOL = 'skein:musl';
 /** The tool that a node advertises if it can provide `fixed-path` (`Requirement.fixedPath`). */
 export const FIXED_PATH_TOOL = 'skein:fixed-path';
 
+/** The tool that a node advertises if it runs modules as another user (`--module-user`). */
+export const ISOLATION_TOOL = 'skein:isolation';
+
 /** The tool that a node advertises if it can unpack the npm packages of a function. */
 export const NPM_PACKAGES_TOOL = 'skein:npm-packages';
 
@@ -229,9 +232,15 @@ export function providesFixedPath({ tools }: Pick<Capabilities, 'tools'>): boole
 export function isOwnTool(name: string): boolean {
   if (isNameTool(name)) return true;
   return (
-    [MUSL_TOOL, GLIBC_TOOL, NODE_ABI_TOOL, NODE_TOOL, ON_BACKLOG_TOOL, FIXED_PATH_TOOL].includes(
-      name,
-    ) || Object.hasOwn(ownTools, name)
+    [
+      MUSL_TOOL,
+      GLIBC_TOOL,
+      NODE_ABI_TOOL,
+      NODE_TOOL,
+      ON_BACKLOG_TOOL,
+      FIXED_PATH_TOOL,
+      ISOLATION_TOOL,
+    ].includes(name) || Object.hasOwn(ownTools, name)
   );
 }
 

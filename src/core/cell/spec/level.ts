@@ -37,6 +37,8 @@ export const featureLevels = {
   startedEffectsFinish: 11,
   /** A task's new code is accepted although its unfinished jobs require another platform. */
   deployedToOtherPlatform: 11,
+  /** The modules of a fork require a node that isolates them, unless the trigger has `trustsForks`. */
+  isolatedForks: 11,
 } satisfies Record<string, number>;
 
 type Feature = keyof typeof featureLevels;

@@ -9,6 +9,7 @@ import {
   absenceTool,
   ENGINE_TOOL,
   isNameTool,
+  ISOLATION_TOOL,
   isOwnTool,
   providesFixedPath,
   requiredNodeName,
@@ -185,6 +186,8 @@ export function lacking(requirement: Requirement, capabilities: Capabilities): s
       else if (!versionFits(version, range)) lacks.push(`${native} (has ${version})`);
     } else if (version === undefined && isNameTool(tool))
       lacks.push(lackOfName(requiredNodeName(requires)!));
+    else if (version === undefined && tool === ISOLATION_TOOL)
+      lacks.push("isolation for a fork's code (see `skein service install --isolate`)");
     else if (version === undefined && isOwnTool(tool)) isOld = true;
     else if (version === undefined && tool === ENGINE_TOOL)
       lacks.push('a running container engine (Docker or podman)');

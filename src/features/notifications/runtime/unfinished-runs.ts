@@ -3,6 +3,7 @@
  * text, so it names no node or user. It has no age or count, because each change is a request.
  */
 import { faultsText } from '../../../core/cell/rules/finish.ts';
+import { ISOLATION_TOOL } from '../../../core/cell/spec/builtin-tools.ts';
 import { isForWorkers, liveClaims } from '../../../core/cell/state/accessors.ts';
 import { hasFault } from '../../../core/cell/state/conditions.ts';
 import { moduleTitle } from '../../../core/cell/state/names/item-names.ts';
@@ -32,6 +33,8 @@ export function awaitedBy(
   if (run.paused !== null) return 'the run to be resumed';
   if (groupReason(state, run).length > 0) return 'an earlier run';
   const unplaceable = placement.unplaceableOf(run);
+  if (unplaceable !== undefined && lacksIsolation(state, unplaceable))
+    return 'a node that isolates modules, because the code comes from a fork';
   if (unplaceable !== undefined)
     return `a ${runnerOf(unplaceable)} that can run ${moduleTitle(unplaceable)}`;
   const [wait] = openWaitsOf(run);
@@ -41,6 +44,14 @@ export function awaitedBy(
   if (hasPausedTask(state, run)) return 'its task to be resumed';
   const ready = run.modules.find(({ phase }) => phase === 'ready');
   return ready && awaitedByReady(state, ready, now);
+}
+
+function lacksIsolation({ sessions }: CellState, { requirement }: ModuleRecord): boolean {
+  const offered = Array.from(sessions.values(), ({ capabilities }) => capabilities.tools);
+  return (
+    ISOLATION_TOOL in requirement.requires.tools &&
+    !offered.some((tools) => ISOLATION_TOOL in tools)
+  );
 }
 
 function runnerOf(module: ModuleRecord): string {

@@ -71,6 +71,7 @@ export const repositoryOptions = {
     reference: 'src/features/repositories/cli/trigger-allow-secret.md',
   },
   '--approver <name>': repeatable("Allow only this user to approve a fork's commits (repeatable)"),
+  '--trust-forks': "Run a fork's code also on nodes that do not isolate modules (admins only)",
 } as const;
 
 type AddSession = Session<typeof repositoryOptions & typeof paramOptions & typeof writeOptions> & {
@@ -128,6 +129,7 @@ export async function addRepository({ io, client, flags, print }: AddSession): P
       pollMs: flags.poll,
       expectMs: flags.expect,
       passFiltered: flags.passFiltered,
+      trustsForks: flags.trustForks,
       schedule: flags.schedule?.map((cron) => ({ cron, timezone: timezone ?? 'UTC' })),
       grants: flags.allowSecret,
       approvers: (flags.approver ?? followed?.approvers)?.filter((user) => user !== ''),

@@ -21,6 +21,7 @@ import {
 import { encodeStoredRun } from '../../../core/cell/occasions/stored-run.ts';
 import { failProblemRun } from '../../triggers/core/problem-runs.ts';
 import { grantedSecrets } from '../../../core/cell/secrets/builds.ts';
+import { isolatesForks } from '../../../core/cell/secrets/fork-isolation.ts';
 import type { CommandOf } from '../../../core/cell/spec/commands.ts';
 import { NAME_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
 import type { Applied } from '../../../core/cell/spec/reply.ts';
@@ -93,7 +94,8 @@ export function startBuild(
       return fail(command.head ? 'PIPELINE_INVALID' : 'SOURCE_FETCH_FAILED', detail);
     case 'listed': {
       const cancelled = cancelApprovals(state, row.id, 'approvalReplaced', revision.ref);
-      const { reply, events } = startStandIn(approvalRun(name, settings, revision), 'approval');
+      const question = approvalRun(name, settings, revision, isolatesForks(state, row));
+      const { reply, events } = startStandIn(question, 'approval');
       return { reply, events: [...cancelled, ...events] };
     }
     case 'run': {

@@ -66,6 +66,7 @@ export function settingsOf(request: FollowRequest, ownUrl: string | undefined): 
     ...(known && webUrl && { webUrl }),
     ...(request.skipsUnplaceable === true && { skipsUnplaceable: true }),
     ...(request.passFiltered === true && { passFiltered: true }),
+    ...(request.trustsForks === true && { trustsForks: true }),
   };
   const ofSchedules = request.schedule?.map((one) =>
     scheduleProblem({ ...one, cron: withShortNames(one.cron) }),

@@ -58,6 +58,10 @@ export function follower(init: FollowInit): Follow {
     const settings = settingsOf(request, web);
     const { name = nameOfRepository(settings.url), id, schedule = [], expectMs } = request;
     checkTriggerName(name);
+    if (settings.trustsForks === true && write.isAdmin === false)
+      throw new SkeinError('UNAUTHORISED', 'Only an admin may use --trust-forks', {
+        hint: 'Isolate modules on a node instead, or use a token with the role admin.',
+      });
     if (request.ifFileMissing === true) {
       const old = (await triggers.list()).find(
         (one) => one.name === name && one.id === (id ?? one.id),

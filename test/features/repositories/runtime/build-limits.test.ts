@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { keyOf } from '../../../../src/core/cell/lookups/keys.ts';
-import { ownTools } from '../../../../src/core/cell/spec/builtin-tools.ts';
+import { ISOLATION_TOOL, ownTools } from '../../../../src/core/cell/spec/builtin-tools.ts';
+import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
 import { write } from '../../../../src/features/notifications/core/rows.ts';
 import type { ModuleSpec, RunSpec } from '../../../../src/core/cell/spec/types.ts';
 import type { RunRecord, SessionRecord } from '../../../../src/core/cell/state/state.ts';
@@ -175,4 +176,32 @@ test('a fork cancels no other run through its concurrency group, also when it is
   const main = build(branch('b'));
   assert.equal(rerun(build(pull('f'))).spec.policy!.priority, 5);
   assert.equal(main.phase, 'queued');
+});
+
+test("a fork's run and its reruns require isolation, unless an admin has waived it", () => {
+  const { ci, build, rerun } = following({});
+  const isIsolated = ({ modules }: RunRecord) =>
+    ISOLATION_TOOL in modules[0]!.requirement.requires.tools;
+  const question = () => ci.runs.findLast(({ spec }) => spec.modules[0]!.wait)!.spec.modules[0]!;
+  const earlier = build(pull('b', true, 2));
+  assert.equal(isIsolated(earlier), false, 'the previous release applies this level');
+  ci.cell.apply({ type: 'level', level: LEVEL });
+  assert.ok(isIsolated(rerun(earlier)));
+  assert.deepEqual([branch('b'), pull('b', false, 1)].map(build).map(isIsolated), [false, false]);
+  assert.ok(isIsolated(rerun(build(pull('c')))));
+  assert.doesNotMatch(question().wait!.message, /cluster key/);
+
+  ci.follow({ pollMs: 0, trustsForks: true });
+  const waiting = build(pull('d'));
+  assert.ok(isIsolated(waiting), "a runner's waiver does not count");
+
+  ci.isAdmin = true;
+  ci.follow({ pollMs: 0, trustsForks: true });
+  assert.equal(isIsolated(rerun(waiting)), false);
+  const trusted = build(pull('e'));
+  assert.equal(isIsolated(trusted), false);
+  assert.match(question().wait!.message, /can read the cluster key/);
+
+  ci.follow({ pollMs: 0 });
+  assert.ok(isIsolated(rerun(trusted)));
 });

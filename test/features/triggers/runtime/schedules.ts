@@ -135,9 +135,12 @@ export class Schedules {
     this.#runner.tickNow(this.#runner.named['scheduler']!);
   }
 
+  /** Whether an admin writes the triggers. */
+  isAdmin = false;
+
   put(on: Partial<TriggerSettings>, run: RunSpec = spec([module('a')]), name = 't'): Reply {
     const settings = { schedule: [], overlap: 'default', catchUpMs: 0, ...on } as const;
-    const value = encodeDefinition(name, { on: settings, spec: run, by: 'ada' });
+    const value = encodeDefinition(name, { on: settings, spec: run, by: 'ada' }, this.isAdmin);
     return this.#write('put', name, '', value);
   }
 

@@ -46,8 +46,12 @@ export function approvalRun(
   name: string,
   { approvers }: RepositorySettings,
   { commit, pullRequest }: Revision,
+  isIsolated: boolean,
 ): RunSpec {
-  const question = `Run commit ${commit} of pull request #${pullRequest!.number} for ${pullRequest!.base}? It comes from a fork, so read its changes first. On a node without --module-user, its code can read the cluster key.`;
+  const risk = isIsolated
+    ? ''
+    : ' On a node without --module-user, its code can read the cluster key.';
+  const question = `Run commit ${commit} of pull request #${pullRequest!.number} for ${pullRequest!.base}? It comes from a fork, so read its changes first.${risk}`;
   const message = clip(question, WAIT_MESSAGE_LENGTH_MAX);
   return standInRun(name, {
     name: 'approve',
