@@ -286,6 +286,7 @@ scenario('CI with Gitea', setup, async (cluster, step, t) => {
       // The run of pull request 2 that succeeded is its approval.
       [
         '1 succeeded',
+        '2 cancelled',
         '2 failed',
         '2 succeeded',
         'broken failed',
