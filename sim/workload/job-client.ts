@@ -105,9 +105,9 @@ export class JobClient {
   cancelWaiting(node: SimNode, task: string): void {
     const acceptedBy = stateAt(node)?.now;
     if (acceptedBy === undefined) return;
-    this.#cluster.checkers.jobs.cancelOfTaskAsked(task);
     const reason = 'no waiting job is needed';
-    send(node, { type: 'cancelJobs', task, acceptedBy, reason, write: this.#newWrite() });
+    const answered = this.#cluster.checkers.jobs.cancelOfTaskAsked(task, reason);
+    send(node, { type: 'cancelJobs', task, acceptedBy, reason, write: this.#newWrite() }, answered);
   }
 
   setPaused(node: SimNode, task: string, on: boolean): void {

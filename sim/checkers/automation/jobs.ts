@@ -49,6 +49,11 @@ interface Job extends SentJob {
   isUnwanted: boolean;
   /** Whether a client has tried to cancel the waiting jobs of its task since it was sent. */
   mayBeDropped: boolean;
+  /**
+   * The reasons of the cancels of its task that had no answer yet when it was sent. They select jobs
+   * by log time, which a restored disk sets back, so they may then take this job too.
+   */
+  readonly overlappingCancels: readonly string[];
   /** Whether a restored disk had it, and no other disk knew it to be committed. */
   isLostWithDisk: boolean;
   /** Whether that was ever so. A client may have sent it again since, and got another ID. */
@@ -79,6 +84,7 @@ export class JobChecker implements Checker, LedgerWatcher {
   readonly #cells = new Set<CellId>();
   /** The IDs that only a restored disk had. Their jobs may survive under other IDs. */
   readonly #lostIds = new Set<RunId>();
+  readonly #openCancels = new Set<{ readonly task: string; readonly reason: string }>();
   #hasDroppedKeys = false;
   #hasRestored = false;
   /** The number of jobs that were accepted as records. */
@@ -104,6 +110,9 @@ export class JobChecker implements Checker, LedgerWatcher {
       hasFailed: false,
       isUnwanted: false,
       mayBeDropped: false,
+      overlappingCancels: [...this.#openCancels].flatMap(({ task, reason }) =>
+        this.#hasRestored && task === job.task ? reason : [],
+      ),
       isLostWithDisk: false,
       wasLostWithDisk: false,
     });
@@ -119,8 +128,12 @@ export class JobChecker implements Checker, LedgerWatcher {
     if (job !== undefined) job.isUnwanted = true;
   }
 
-  cancelOfTaskAsked(task: string): void {
+  /** @returns A function to call when the cancel has been answered. */
+  cancelOfTaskAsked(task: string, reason: string): () => void {
     for (const job of this.#jobs.values()) job.mayBeDropped ||= job.task === task;
+    const cancel = { task, reason };
+    this.#openCancels.add(cancel);
+    return () => void this.#openCancels.delete(cancel);
   }
 
   /** See `RestoreChecker.restored`. A joining node may discard its log, so that does not count. */
@@ -288,6 +301,7 @@ export class JobChecker implements Checker, LedgerWatcher {
     // A takeover applies the rest of its log without any events.
     const hasFailed = job.hasFailed || runs.some(({ phase }) => phase === 'failed');
     if (job.hasRun || hasFailed || job.isUnwanted || job.mayBeDropped) return;
+    if (runs.some(({ reason }) => job.overlappingCancels.includes(reason))) return;
     const others = [...this.#jobs.values()].filter((other) => other !== job);
     const isReplaced =
       debounce !== undefined &&
