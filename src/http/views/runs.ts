@@ -77,7 +77,7 @@ export const runSummaryShape = {
   }),
   repair: z.strictObject({ runId: z.string(), hasSucceeded: z.boolean() }).exactOptional().meta({
     description:
-      'The rerun or resume of a failed or cancelled run that has succeeded or is unfinished',
+      'The rerun or resume of what failed or was cancelled, if it has succeeded or is unfinished',
   }),
   startedBy: z.string().exactOptional().meta({
     description:

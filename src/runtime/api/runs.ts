@@ -63,7 +63,7 @@ export interface RunSummary {
    * absent if the run has neither reruns nor an earlier run.
    */
   readonly failureId?: string;
-  /** The rerun or resume of a failed or cancelled run that has succeeded, or else is unfinished. */
+  /** The rerun or resume of what failed or was cancelled that has succeeded, or else is unfinished. */
   readonly repair?: { readonly runId: string; readonly hasSucceeded: boolean };
   /** Who started the run: a token's name, `USER@NODE` or `trigger NAME`. Absent if it is unknown. */
   readonly startedBy?: string;

@@ -179,8 +179,8 @@ export function runSummary(state: CellState, run: RunRecord): RunSummary {
 }
 
 function repairFields(state: CellState, run: RunRecord): Pick<RunSummary, 'failureId' | 'repair'> {
-  if (run.phase !== 'failed' && run.phase !== 'cancelled') return {};
   const repair = repairOf(state, run);
+  if (run.phase !== 'failed' && run.phase !== 'cancelled') return repair ? { repair } : {};
   const isInChain = run.spec.repairs !== undefined || rerunsOf(state, run).length > 0;
   return { ...(isInChain && { failureId: failureIdOf(state, run) }), ...(repair && { repair }) };
 }

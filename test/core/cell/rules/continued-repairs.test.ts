@@ -110,12 +110,12 @@ test('a repair does not start a job again whose request key is forgotten', () =>
   cell.apply({ type: 'trigger', action: 'put', name: 'receipt', row: '', value, wall: 1 });
   const { id, versions } = cell.state.tables.triggers.rows.get('receipt')![0]!;
   const trigger = { name: 'receipt', row: id, version: versions[0].id, spec: '', wall: 1 };
-  const fire = ({ runId: parent }: RunRecord): Reply =>
+  const fire = ({ runId: parent }: RunRecord, count = 0): Reply =>
     cell.apply({
       type: 'fire',
       ...trigger,
       kind: 'manual',
-      occasion: `job-${'0'.repeat(32)}-0`,
+      occasion: `job-${'0'.repeat(32)}-${count}`,
       parent,
     });
   const job = cell.start(single);
@@ -127,6 +127,15 @@ test('a repair does not start a job again whose request key is forgotten', () =>
   assert.deepEqual(fire(repair), { ...receipt, run: 0, duplicate: true });
   cell.result(repair.number, 0, cell.claim(repair.number, 0, cell.session), succeeded());
   assert.equal(cell.state.tables.startedJobs.rows.size, 0);
+
+  const tolerant = cell.start(spec([module('charge', [], { continueOnError: true })]));
+  const another = fire(tolerant, 1);
+  cell.execute(tolerant, 0);
+  const failing = cell.again(tolerant);
+  cell.execute(failing, 0);
+  cell.state.requests.clear();
+  cell.state.tables.triggerProgress.rows.clear();
+  assert.deepEqual(fire(cell.again(failing), 1), { ...another, run: 0, duplicate: true });
 });
 
 test('fail-fast lets an effectful item finish if it has started', () => {

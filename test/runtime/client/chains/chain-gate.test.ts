@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { waitModule } from '../../../../sim/workload/waits.ts';
 import { exactPaths, fileNames } from '../../../../src/core/cell/spec/files/file-names.ts';
+import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
 import type { ModuleSpec, RunSpec } from '../../../../src/core/cell/spec/types.ts';
 import { FAILURE } from '../../../../src/core/cell/state/conditions.ts';
 import { runToCompletion } from '../../../../src/core/lib/slice.ts';
@@ -50,6 +51,20 @@ for (const form of FORMS) {
     assert.deepEqual(chain.finish(chain.resume(third, effects, [0, 1])), ['c']);
   });
 }
+
+test('the tolerated failures of a successful run are repaired only once', () => {
+  const chain = new Chain();
+  chain.cell.apply({ type: 'level', level: LEVEL });
+  const mail = { ...send('ada', 'bob', 'cy'), effectful: false, continueOnError: true };
+  const first = chain.ended(chain.submit([mail]), ...items(1, 2));
+  const second = chain.failed(first);
+  assert.throws(() => chain.failed(first), /RUN_REPAIRED: .* which has not finished yet/);
+  chain.finish(second, ...items(2));
+  const last = chain.failed(first);
+  assert.deepEqual(chain.finish(last), items(2));
+  for (const run of [first, second])
+    assert.throws(() => chain.failed(run), RegExp(`RUN_REPAIRED: .* as ${chain.id(last)}, which`));
+});
 
 function items(...indexes: number[]): string[] {
   return indexes.map((at) => `send[${at}]`);

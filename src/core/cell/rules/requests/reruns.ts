@@ -9,9 +9,10 @@ import { cancelRun } from '../finish.ts';
 import { applyPause } from '../pause.ts';
 import { sentence } from '../../spec/sentences.ts';
 import type { CellEvent } from '../../spec/types.ts';
-import { findRun, specOf } from '../../state/accessors.ts';
+import { specOf } from '../../state/accessors.ts';
 import { isWanted, runsOfKey } from '../../state/requests/duplicates.ts';
 import { addFact, factsOf, FAILURE_STAGE, rerunsOf } from '../../state/requests/facts.ts';
+import { repeatedRunOf } from '../../state/requests/repairs.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../state/state.ts';
 import { newRow } from '../../tables/table.ts';
 import { encodeValue, type ValueOf } from '../../tables/values.ts';
@@ -60,10 +61,6 @@ export function recordRerun(
     pauseReruns(state, one, events);
     stopIfRerun(state, one, events);
   }
-}
-
-function repeatedRunOf(state: CellState, { rerunOf, spec }: RunRecord): RunRecord | undefined {
-  return rerunOf === 0 ? spec.resumes && findRun(state, spec.resumes.run) : state.runs.get(rerunOf);
 }
 
 function isReplaceable({ hooks }: CellState, { phase, cancelCode }: RunRecord): boolean {

@@ -54,7 +54,11 @@ export function factsOf<T extends FactTable>(
   }));
 }
 
-function factsAbout<T extends FactTable>(state: CellState, table: T, run: RunRecord): Fact<T>[] {
+export function factsAbout<T extends FactTable>(
+  state: CellState,
+  table: T,
+  run: RunRecord,
+): Fact<T>[] {
   return factsOf(state, table, run.requestKey).filter(
     ({ runId }) => !run.earlierRuns.includes(runId),
   );

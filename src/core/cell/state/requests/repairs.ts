@@ -12,9 +12,10 @@ import type { SpecProblem } from '../../spec/run-spec.ts';
 import type { RunSpec } from '../../spec/types.ts';
 import { newRow } from '../../tables/table.ts';
 import { decodeValue, encodeValue } from '../../tables/values.ts';
-import { liveRunsWith } from '../accessors.ts';
-import { isRunFinal, type CellState, type RunRecord } from '../state.ts';
-import { rerunsOf } from './facts.ts';
+import { findRun, liveRunsWith } from '../accessors.ts';
+import { countOf, isRunFinal, type CellState, type RunRecord } from '../state.ts';
+import { runsOfKey } from './duplicates.ts';
+import { factsAbout, rerunsOf } from './facts.ts';
 import { supports } from '../../spec/level.ts';
 
 const REPAIRS_PER_SCAN = 1000;
@@ -48,6 +49,14 @@ export function failureIdsOf(state: CellState, run: RunRecord): string[] {
   ];
 }
 
+/** Returns the run that a run reruns or resumes, if it is retained. */
+export function repeatedRunOf(
+  state: CellState,
+  { rerunOf, spec }: RunRecord,
+): RunRecord | undefined {
+  return rerunOf === 0 ? spec.resumes && findRun(state, spec.resumes.run) : state.runs.get(rerunOf);
+}
+
 /**
  * Sets `repairs` in the spec of a new run, and ignores a submitted value.
  * @param before The run that it reruns or resumes. A repetition of a success repairs nothing.
@@ -73,8 +82,9 @@ export function unlessRepaired(
   return repairOf(state, before)?.hasSucceeded === true ? undefined : before;
 }
 
-/** Returns the rerun of a failed or cancelled run that has succeeded, or else is unfinished. */
+/** Returns the rerun of a run's failures that has succeeded, or else is unfinished. */
 export function repairOf(state: CellState, run: RunRecord): Repair | undefined {
+  if (run.phase === 'succeeded') return repairOfTolerated(state, run);
   if (run.phase !== 'failed' && run.phase !== 'cancelled') return undefined;
   const ids = failureIdsOf(state, run);
   const [row] = ids.flatMap((id) => state.tables.repairedRuns.rows.get(id) ?? []);
@@ -84,13 +94,34 @@ export function repairOf(state: CellState, run: RunRecord): Repair | undefined {
   return live && { runId: live.runId, hasSucceeded: false };
 }
 
+/**
+ * The reruns of a run that has succeeded despite failed modules share no failure ID, so they are
+ * found by their links.
+ */
+function repairOfTolerated(state: CellState, run: RunRecord): Repair | undefined {
+  if (countOf(run, 'failed') === 0 || !supports(state.level, 'continuedRepairs')) return undefined;
+  let unfinished: Repair | undefined;
+  const chain = new Set([run]);
+  for (const one of chain) {
+    const { runId, phase } = one;
+    if (phase === 'succeeded' && countOf(one, 'failed') === 0) return { runId, hasSucceeded: true };
+    if (!isRunFinal(phase)) unfinished ??= { runId, hasSucceeded: false };
+    for (const { kind, rerunKey } of factsAbout(state, 'runReruns', one))
+      if (kind === 'failed' || kind === 'resume')
+        for (const rerun of runsOfKey(state, rerunKey)) chain.add(rerun);
+  }
+  return unfinished;
+}
+
 /** Says why this run needs no repair, or returns undefined. */
 export function repairedProblem(state: CellState, run: RunRecord): SpecProblem | undefined {
   if (mutant(state.hooks, 'repaired-run-rerun')) return undefined;
   const code = 'RUN_REPAIRED';
-  if (run.phase === 'succeeded') return { code, message: `run ${run.shortId} has succeeded` };
   const repair = repairOf(state, run);
-  if (repair === undefined) return undefined;
+  if (repair === undefined)
+    return run.phase === 'succeeded'
+      ? { code, message: `run ${run.shortId} has succeeded` }
+      : undefined;
   const outcome = repair.hasSucceeded ? 'has succeeded' : 'has not finished yet';
   const rerun = parseRunId(repair.runId).short;
   return { code, message: `run ${run.shortId} was rerun as ${rerun}, which ${outcome}` };

@@ -11,7 +11,7 @@ import { supports } from '../../spec/level.ts';
 import { newRow } from '../../tables/table.ts';
 import { decodeValue, encodeValue } from '../../tables/values.ts';
 import { countOf, type CellState, type RunRecord } from '../state.ts';
-import { failureIdOf, failureIdsOf } from './repairs.ts';
+import { failureIdOf, failureIdsOf, repeatedRunOf } from './repairs.ts';
 
 /** The rows of a run are spread over keys by the first digit of their IDs, so that each list is short. */
 const DIGITS = '0123456789abcdef'.split('');
@@ -20,12 +20,26 @@ const SWEEP_SUFFIX = '000';
 
 /** Returns the job that this run, or one that it repairs, has started under a request key. */
 export function startedJob(state: CellState, parent: RunRecord, key: string): RunId | undefined {
-  for (const failure of failureIdsOf(state, parent)) {
+  for (const failure of continuedFailures(state, parent)) {
     const { id } = newRow(`${failure} ${key}`, '', 0);
     const row = state.tables.startedJobs.rows.get(failure + id[0])?.find((one) => one.id === id);
     if (row !== undefined) return decodeValue('startedJobs', row.versions[0].value)!.runId as RunId;
   }
   return undefined;
+}
+
+/**
+ * Returns the failure IDs of a run and of those that it continues. They differ after a run that has
+ * succeeded despite failed modules.
+ */
+function continuedFailures(state: CellState, run: RunRecord): Set<string> {
+  const chain = new Set([run]);
+  for (const one of chain) {
+    if (one.spec.continuedKeys === undefined) break;
+    const before = repeatedRunOf(state, one);
+    if (before !== undefined) chain.add(before);
+  }
+  return new Set([...chain].flatMap((one) => failureIdsOf(state, one)));
 }
 
 export function rememberJob(state: CellState, parent: RunRecord, key: string, runId: string): void {
