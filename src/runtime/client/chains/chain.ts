@@ -8,6 +8,7 @@ import { isSkippedOffline } from '../../../core/cell/state/lists/node-lists.ts';
 import { duplicatesOf, hasId, runsOfKey } from '../../../core/cell/state/requests/duplicates.ts';
 import { factsOf } from '../../../core/cell/state/requests/facts.ts';
 import { countOf, type CellState, type RunRecord } from '../../../core/cell/state/state.ts';
+import { isFired } from '../../../core/cell/state/trigger-runs.ts';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import type { Slice } from '../../../core/lib/slice.ts';
 
@@ -45,6 +46,7 @@ export function* memberOf(
   slice: Slice,
 ): Generator<undefined, Member> {
   const members = new Members(state);
+  if (yield* isUnlinkedJob(state, run, slice)) return members.of(run);
   for (const key of state.tables.runReruns.rows.keys()) {
     for (const { runId, rerunId, rerunKey, kind, at } of factsOf(state, 'runReruns', key)) {
       const child = members.withId(rerunKey, rerunId);
@@ -72,6 +74,26 @@ export function* memberOf(
     if (slice.spent(1)) yield undefined;
   }
   return members.of(run);
+}
+
+/**
+ * Whether a job is the only run of its chain. Most failures of an outage are, and finding that out
+ * costs far less than linking all runs for each of their repairs.
+ */
+function* isUnlinkedJob(
+  state: CellState,
+  run: RunRecord,
+  slice: Slice,
+): Generator<undefined, boolean> {
+  const { spec, requestKey, number, rerunOf } = run;
+  const isFirst = isFired(run) && spec.trigger!.kind === 'manual' && rerunOf === 0 && !spec.resumes;
+  if (!isFirst || state.runsByKey.get(requestKey)?.length !== 1) return false;
+  if (state.tables.runReruns.rows.has(requestKey)) return false;
+  for (const one of state.runs.values()) {
+    if (one.rerunOf === number || resumedBy(state, one) === run) return false;
+    if (slice.spent(1)) yield undefined;
+  }
+  return true;
 }
 
 /** `latest` no longer names the run that it named at submission. */
