@@ -37,17 +37,20 @@ export class IdempotencyChecker implements Checker {
     ledger.onExecution = (execution) => this.#started(execution);
   }
 
-  applied({ node, events, first, inherited = [] }: Applied): void {
+  applied({ node, command, events, first, inherited = [] }: Applied): void {
     const state = node.replica?.state;
     if (!first || state === undefined) return;
     const submitted = events.flatMap((event) =>
       event.type === 'runSubmitted' ? (state.runs.get(event.run) ?? []) : [],
     );
+    const isFullRerun =
+      command?.type === 'rerun' && !command.failedOnly && command.modules.length === 0;
     for (const { number, runId, requestKey, legacyKeyPrefix, spec } of [
       ...submitted,
       ...inherited,
     ]) {
-      if (spec.continuedKeys) this.#firstRequests.set(requestKey, spec.continuedKeys.request);
+      if (spec.continuedKeys && !isFullRerun)
+        this.#firstRequests.set(requestKey, spec.continuedKeys.request);
       const isLegacy = legacyKeyPrefix !== '';
       const triggerParams = spec.trigger === undefined ? '' : jsonText(spec.params);
       if (!this.#runs.has(runId)) this.#runs.set(runId, { requestKey, isLegacy, triggerParams });

@@ -49,6 +49,9 @@ import { Overlaps } from './overlaps.ts';
 import { plainValues } from '../../../src/core/lib/values/output-values.ts';
 import { isSameTable } from './rows.ts';
 
+/** From this level on, `fail-fast` lets the effectful items that have started finish. */
+const EFFECTS_FINISH_FROM_LEVEL = 11;
+
 type ModuleEvent = Extract<CellEvent, { type: 'module' }>;
 type HedgeEvent = Extract<CellEvent, { type: 'hedge' }>;
 
@@ -416,7 +419,10 @@ export class ClaimChecker implements Checker {
     // An independent row that had succeeded is still rebuilt for its later stages.
     const isRebuiltRow = spec.independentRows !== undefined && module.generation > 1;
     // An effectful item that had started may finish, also in a later execution.
-    const isStartedEffect = spec.effectful && (module.past.length > 0 || module.generation > 1);
+    const isStartedEffect =
+      node.replica!.state.level >= EFFECTS_FINISH_FROM_LEVEL &&
+      spec.effectful &&
+      (module.past.length > 0 || module.generation > 1);
     if (
       module.item !== -1 &&
       !isRebuiltRow &&
