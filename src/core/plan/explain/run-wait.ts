@@ -2,6 +2,7 @@
  * Gives the one reason why a run waits, and what to do about it. The command line and the web UI
  * show these words unchanged.
  */
+import { isKeptDelivery } from '../../cell/state/trigger-runs.ts';
 import { isForWorkers, moduleName } from '../../cell/state/accessors.ts';
 import { isQueued, isRunning } from '../../cell/state/scheduling/queued-ahead.ts';
 import {
@@ -150,14 +151,17 @@ function isBlocking({ code }: Reason, nodes: readonly NodeAssessment[]): boolean
   return !nodes.some(({ verdict, hasFullDisk }) => verdict === 'closed' && hasFullDisk !== true);
 }
 
-function runAdvice(code: ReasonCode, { shortId, spec }: RunRecord): string {
+function runAdvice(code: ReasonCode, run: RunRecord): string {
+  const { shortId, spec } = run;
   switch (code) {
     case 'queue-paused':
       return 'Resume it: skein queue resume';
     case 'task-paused':
       return `Resume it: skein queue resume ${shellQuote(queueNameOf(spec))}`;
     case 'run-paused':
-      return `Resume it: skein runs resume ${shortId}`;
+      return isKeptDelivery(run)
+        ? `Resume it: skein trigger resume ${shellQuote(spec.trigger!.name)}`
+        : `Resume it: skein runs resume ${shortId}`;
     case 'group':
     case 'limit':
     case 'full':

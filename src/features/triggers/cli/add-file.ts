@@ -22,6 +22,7 @@ import { CopiedFiles, type AddFlags } from './copied-files.ts';
 import { reviewRegistration } from './review-registration.ts';
 import {
   changeNotes,
+  keptFileNotes,
   nameTaken,
   olderJobNotes,
   otherProject,
@@ -128,7 +129,9 @@ async function prepare(
   const project = file === '-' ? undefined : await projectOf(path);
   const isForeign = before && project && (await isOtherProject(before, project));
   if (isForeign && flags.name === undefined) throw otherProject(before, flags.all === true);
-  const kept = before && !before.on.repository && !isForeign ? givenBefore(before, pipeline) : {};
+  const kept =
+    before && !before.on.repository && !isForeign ? keptParams(before, pipeline, typed) : {};
+  for (const note of keptFileNotes(kept)) line(io.stderr, note);
   const given = { ...kept, ...typed };
   const doubts: string[] = [];
   const copied = new CopiedFiles();
@@ -151,9 +154,15 @@ async function prepare(
   return { name, pipeline, before, registration, project, copied };
 }
 
-/** Returns the values that were given to a trigger, for the parameters that it still has. */
-function givenBefore({ params, given }: TriggerJson, pipeline: Pipeline): Record<string, Json> {
-  const names = given.filter((name) => Object.hasOwn(pipeline.params, name));
+/** Returns the values that were given to a trigger, for its parameters that are now omitted. */
+function keptParams(
+  { params, given }: TriggerJson,
+  pipeline: Pipeline,
+  typed: object,
+): Record<string, Json> {
+  const names = given.filter(
+    (name) => Object.hasOwn(pipeline.params, name) && !Object.hasOwn(typed, name),
+  );
   return Object.fromEntries(names.map((name) => [name, params[name]!]));
 }
 

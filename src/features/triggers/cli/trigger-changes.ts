@@ -1,6 +1,8 @@
 /** Describes what `skein trigger add` has changed, where that may not be what the user meant. */
 import { basename } from 'node:path';
+import { filesOfParam } from '../../../core/cell/spec/files/files.ts';
 import { paramText } from '../../../core/cell/spec/param-text.ts';
+import type { Json } from '../../../records/json.ts';
 import { parseRunId } from '../../../core/cell/spec/run-id.ts';
 import { jsonText } from '../../../core/lib/json-text.ts';
 import { pluralize } from '../../../core/text/count.ts';
@@ -62,6 +64,20 @@ export function changeNotes(before: TriggerJson, after: TriggerJson): string[] {
     ...paramNotes(before, after),
     ...earlierRunNotes(before, after),
   ].map(oneLine);
+}
+
+/** Says which files were not read again, because their parameters were omitted. */
+export function keptFileNotes(kept: Readonly<Record<string, Json>>): string[] {
+  return Object.keys(kept)
+    .filter((name) => {
+      const files = filesOfParam(kept, name);
+      return files !== undefined && files.share === undefined;
+    })
+    .map((name) =>
+      oneLine(
+        `The parameter ${name} keeps its earlier copy: ${paramText(kept, name)}. To update it, add -p ${name}=PATH.`,
+      ),
+    );
 }
 
 /** Says which unfinished jobs get the new code, and which keep older code. */
@@ -132,9 +148,12 @@ function paramNotes(before: TriggerJson, after: TriggerJson): string[] {
   });
 }
 
-function earlierRunNotes(before: TriggerJson, { on, liveRuns }: TriggerJson): string[] {
+function earlierRunNotes(before: TriggerJson, { on, liveRuns, olderJobs }: TriggerJson): string[] {
   if (on.repository !== undefined) return [];
-  const earlier = new Set(before.liveRuns);
+  // By default, the jobs of a task do not make it skip its schedule.
+  const ignoresJobs = olderJobs !== undefined && on.overlap === 'default';
+  const fired = before.history.filter(({ kind }) => kind !== 'manual').map(({ runId }) => runId);
+  const earlier = new Set(ignoresJobs ? fired : before.liveRuns);
   const runs = liveRuns.filter((run) => earlier.has(run));
   const ids = runs.map((run) => parseRunId(run).short);
   const overlap = on.overlap === 'default' && on.schedule.length > 0 ? 'skip' : on.overlap;

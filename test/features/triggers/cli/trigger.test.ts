@@ -83,7 +83,10 @@ test('`skein trigger` manages triggers on a running node [full]', async (t) => {
     const { trigger } = await json<RunJson>(`runs view ${await lastRun()}`);
     assert.ok(output.includes(`time=${trigger!.time!.slice(0, 19)}Z.`), output);
     assert.match(await skein(`runs view ${await lastRun()}`), /^trigger: report \(manual, /m);
-    assert.match(await skein('trigger add report.yaml'), /^Updated the trigger report/);
+    assert.match(
+      await skein('trigger add report.yaml'),
+      /^Updated the trigger report.*parameter data keeps its earlier copy: a\.txt/s,
+    );
     assert.doesNotMatch(await skein('trigger list'), /warning/);
     assert.match(await skein('trigger run report --logs -p data=b.txt'), /kept new-B \[report/);
     const { next, history, params } = await json<TriggerJson>('trigger view report');

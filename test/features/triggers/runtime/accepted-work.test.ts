@@ -6,6 +6,8 @@ import { TASK_EXPORT } from '../../../../src/core/cell/spec/task-modules.ts';
 import type { Reply, RunSpec } from '../../../../src/core/cell/spec/types.ts';
 import { runProblem } from '../../../../src/core/cell/state/scheduling/admission.ts';
 import type { RunRecord } from '../../../../src/core/cell/state/state.ts';
+import { runToCompletion } from '../../../../src/core/lib/slice.ts';
+import { activeRuns } from '../../../../src/runtime/client/views/active-runs.ts';
 import { LIVE_RUNS_PER_TRIGGER_MAX } from '../../../../src/records/automation/trigger-limits.ts';
 import type { PushedRef, TriggerSettings } from '../../../../src/records/automation/trigger.ts';
 import { module, spec, succeeded } from '../../../core/cell/support/cells.ts';
@@ -47,6 +49,15 @@ test('a pause keeps every delivery, and of pushes the newest of each ref', () =>
   assert.equal(phases(clock), 'paused cancelled paused paused paused');
   clock.change('resume');
   assert.equal(phases(clock), 'queued cancelled queued queued queued');
+});
+
+test('the advice for a kept delivery is to resume its trigger', () => {
+  const clock = triggerWith();
+  clock.change('pause');
+  clock.fire('d');
+  const { state, now } = clock.cell;
+  const { waiting } = runToCompletion((slice) => activeRuns(state, [], { now }, slice));
+  assert.match(waiting[0]!.advice, /^Resume it: skein trigger resume /);
 });
 
 test('a kept delivery blocks neither its group nor a manual run, and outlives its trigger', () => {
