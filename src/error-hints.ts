@@ -31,7 +31,7 @@ const hints: { readonly [code in ErrorCode]?: string } = {
   RUN_KEPT: 'Release it first with `skein runs release RUN`.',
   RUN_LIVE: 'Wait for the run with `skein runs wait RUN`, or cancel it.',
   RUN_SUCCEEDED: 'Omit --failed to run all modules again, which also repeats their side effects.',
-  RUN_REPAIRED: 'To repeat its work anyway, rerun the whole run without `skipRepaired`.',
+  RUN_REPAIRED: 'To repeat its work anyway, rerun the whole run: `skein runs rerun RUN`.',
   RUN_OUTDATED: 'To see what a run has done, use `skein runs view RUN`.',
   RUN_SPEC_GONE: 'Submit the pipeline again with `skein run FILE`.',
   REQUEST_INVALID: 'See the API description at /api/v1/openapi.json.',

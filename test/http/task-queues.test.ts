@@ -8,7 +8,7 @@ import { createNodeApi } from '../../src/runtime/node-api.ts';
 import { within } from '../runtime/within.ts';
 import { testServer } from './support.ts';
 
-test('jobs are counted, paused and rerun', async () => {
+test('jobs are counted, paused, and repaired only once', async () => {
   const cluster = steadyCluster({ seed: 'task-queues', nodes: 1 });
   const api = createNodeApi(cluster.nodes[0]!.runtime!);
   const { request } = testServer({ api });
@@ -22,5 +22,14 @@ test('jobs are counted, paused and rerun', async () => {
   assert.match(await send('GET', 'queue/tasks'), /^200 .*"name":"job".*"delayed":1/);
   assert.match(await send('POST', 'queue/tasks/job:pause'), /^200 .*"changed":true/);
   await within(cluster, api.cancel(runId));
-  assert.match(await send('POST', `runs/${runId}:rerun`, { skipRepaired: true }), /^202 /);
+  const rerun = (body: object): Promise<string> => send('POST', `runs/${runId}:rerun`, body);
+  const [, repair] = /^202 .*"runId":"([^"]+)"/.exec(await rerun({ skipRepaired: true }))!;
+  const repeated = (outcome: string): RegExp =>
+    RegExp(`^202 {"runId":"${repair}".*"duplicate":true.*"repaired":".* which ${outcome}"`);
+  assert.match(await rerun({ failedOnly: true }), repeated('has not finished yet'));
+  assert.match(await rerun({ failedOnly: true, skipRepaired: true }), /^409 .*RUN_REPAIRED/);
+  await send('POST', 'queue/tasks/job:resume');
+  cluster.run(30_000);
+  assert.match(await rerun({ failedOnly: true }), repeated('has succeeded'));
+  assert.equal((await send('GET', 'runs')).match(/"shortId"/g)!.length, 2);
 });

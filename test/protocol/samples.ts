@@ -411,6 +411,7 @@ export const commands: Command[] = [
     missed: { first: 2, last: 6 },
     fileTimes: { modified: 4, changed: 5 },
     push: { branch: 'main', tag: '', commit: 'c0ffee' },
+    parent: runId,
   },
   { type: 'forgetFiles', now: 3, row: 'r', place: '0123abcd', digests: ['0123456789abcdef'] },
   { type: 'watcher', now: 3, name: 'scans', row: 'r', node: 'n', problem: 'gone', write: 'w' },

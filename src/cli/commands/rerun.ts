@@ -95,7 +95,7 @@ export const rerun = defineCommand({
   },
 });
 
-/** Returns the new run, or the reason why no repair is needed. */
+/** Returns the new run or the earlier repair, or else the reason why no repair is needed. */
 async function submitRerun(
   { write, flags }: RerunSession,
   target: RunWrite,
@@ -110,8 +110,7 @@ async function submitRerun(
     params,
   };
   try {
-    const accepted = await write('POST /api/v1/runs/{run}:rerun', { ...target, body });
-    return accepted.repaired ?? accepted;
+    return await write('POST /api/v1/runs/{run}:rerun', { ...target, body });
   } catch (error) {
     if (isSkeinError(error, 'RUN_REPAIRED')) return error.message;
     throw error;
@@ -122,8 +121,12 @@ async function rerunOne(session: RerunSession, run: string): Promise<ExitCode> {
   const { io, client, flags } = session;
   const folder = await outputDirectory(io, flags);
   const accepted = await submitRerun(session, { run }, await newParams(io, client, run, flags));
-  if (typeof accepted === 'string') {
-    line(io.stderr, `Skipped: ${oneLine(accepted)}.`);
+  if (typeof accepted === 'string' || accepted.repaired !== undefined) {
+    const isRefused = typeof accepted === 'string';
+    line(io.stderr, `Skipped: ${oneLine(isRefused ? accepted : accepted.repaired!)}.`);
+    // A script that waits for the printed run gets the earlier repair.
+    if (flags.detach === true && !isRefused)
+      printOne(io, flags.output, accepted, accepted.runId, () => accepted.runId);
     const repair = flags.detach || flags.skipRepaired ? undefined : await repairOf(client, run);
     return repair === undefined ? exitCodes.ok : follow(session, repair, folder);
   }
@@ -167,9 +170,10 @@ async function rerunSeveral(session: RerunSession, names: readonly string[]): Pr
   const { io, flags } = session;
   // This refuses `--out`, which needs a run that is followed.
   await outputDirectory(io, flags);
-  const several = new SeveralRuns(session);
-  const found = await several.find(names, 'only');
   const isRepair = flags.skipRepaired === true || (flags.failed === true && !flags.module);
+  // A failure can expire as soon as it is repaired, which may be after it was listed.
+  const several = new SeveralRuns(session, { skipsRemoved: isRepair });
+  const found = await several.find(names, 'only');
   const runs = isRepair ? newestFailures(found) : found;
   let started = 0;
   let skipped = found.length - runs.length;
@@ -189,13 +193,18 @@ async function rerunSeveral(session: RerunSession, names: readonly string[]): Pr
   };
   await several.each(runs, async (target) => {
     const accepted = await submitWhenAccepted(target);
-    if (typeof accepted === 'string') {
+    if (typeof accepted === 'string' || accepted.repaired !== undefined) {
       skipped += 1;
       return;
     }
     started += 1;
     printOne(io, flags.output, accepted, accepted.runId, () => accepted.runId);
   });
+  if (several.removed > 0)
+    line(
+      io.stderr,
+      `Skipped ${formatCount(several.removed, 'run')} that the cluster no longer has.`,
+    );
   if (isHumanReadable(flags.output)) {
     const others = skipped === 0 ? '' : `, and skipped ${formatCount(skipped, 'run')}`;
     line(io.stderr, `Submitted ${formatCount(started, 'rerun')}${others}.`);

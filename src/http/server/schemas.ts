@@ -300,7 +300,7 @@ export const rerunBodySchema = z
   .strictObject({
     failedOnly: z.boolean().exactOptional().meta({
       description:
-        'Reuse the results of the modules that succeeded, and keep the idempotency keys. Answers `RUN_REPAIRED` if a repair is unfinished or has succeeded',
+        'Reuse the results of the modules that succeeded, and keep the idempotency keys. If a repair is unfinished or has succeeded, that is returned with `duplicate`',
     }),
     modules: z.array(key).max(RERUN_MODULES_MAX).exactOptional().meta({
       description:

@@ -1,6 +1,7 @@
 /** Applies a write to several runs. A run that refuses it does not stop the others. */
 import type { Client } from '../../../client/client.ts';
 import { newRequestKey } from '../../../client/request-key.ts';
+import { isWholeRunId } from '../../../core/cell/spec/run-id.ts';
 import { isSkeinError, type SkeinError } from '../../../errors.ts';
 import type { RunJson } from '../../../http/views/runs.ts';
 import { withNamedRun, type NameRule } from '../../client/names/named-run.ts';
@@ -28,16 +29,25 @@ export interface RunWrite {
 export class SeveralRuns {
   readonly #session: Session;
   readonly #key: string;
+  readonly #skipsRemoved: boolean;
   #exitCode: ExitCode = exitCodes.ok;
+  #removed = 0;
 
-  constructor(session: Session) {
+  /** @param skipsRemoved Makes it no error if a run that is given by its whole ID is gone. */
+  constructor(session: Session, { skipsRemoved = false } = {}) {
     this.#session = session;
+    this.#skipsRemoved = skipsRemoved;
     this.#key = session.flags.requestKey ?? newRequestKey(session.io.now());
   }
 
   /** The exit code for the first run that was not found or refused its write. */
   get exitCode(): ExitCode {
     return this.#exitCode;
+  }
+
+  /** The number of runs that were skipped because they are gone. */
+  get removed(): number {
+    return this.#removed;
   }
 
   /**
@@ -48,13 +58,11 @@ export class SeveralRuns {
     const { client } = this.#session;
     const found = new Map<string, FoundRun>();
     for (const name of names)
-      await this.#attempt(async () => {
-        const { runId, submittedAt, failureId } = await withNamedRun(
-          this.#session,
-          name,
-          rule,
-          (run) => availableRun(client, run),
-        );
+      await this.#attempt(name, async () => {
+        // The search for a name lists all runs, which is too slow for thousands of removed ones.
+        const { runId, submittedAt, failureId } = await (this.#mayBeRemoved(name)
+          ? availableRun(client, name)
+          : withNamedRun(this.#session, name, rule, (run) => availableRun(client, run)));
         found.set(runId, { runId, submittedAt, ...(failureId !== undefined && { failureId }) });
       });
     return [...found.values()];
@@ -63,14 +71,24 @@ export class SeveralRuns {
   async each(runs: readonly FoundRun[], work: (write: RunWrite) => Promise<void>): Promise<void> {
     const advice = repeatAdvice(this.#key);
     for (const { runId } of runs)
-      await this.#attempt(() => work({ run: runId, requestKey: `${this.#key}.${runId}`, advice }));
+      await this.#attempt(runId, () =>
+        work({ run: runId, requestKey: `${this.#key}.${runId}`, advice }),
+      );
   }
 
-  async #attempt(work: () => Promise<void>): Promise<void> {
+  #mayBeRemoved(run: string): boolean {
+    return this.#skipsRemoved && isWholeRunId(run);
+  }
+
+  async #attempt(run: string, work: () => Promise<void>): Promise<void> {
     try {
       await work();
     } catch (error) {
       if (!isSkeinError(error) || !concernsOneRun(error)) throw error;
+      if (error.code === 'RUN_NOT_FOUND' && this.#mayBeRemoved(run)) {
+        this.#removed += 1;
+        return;
+      }
       line(this.#session.io.stderr, `error: ${error.message.split('\n').map(oneLine).join('\n')}`);
       if (this.#exitCode === exitCodes.ok) this.#exitCode = exitCodeOf(error);
     }

@@ -124,6 +124,12 @@ export function mayBeShortId(text: string): boolean {
   );
 }
 
+/** Whether a text has the form of a run id with its whole cell part, as programs print it. */
+export function isWholeRunId(text: string): boolean {
+  const { short, cell } = parseRunId(text);
+  return mayBeShortId(short) && /^[\da-f]{32}$/.test(cell);
+}
+
 /** Splits a run id into its parts. The cell part may be abbreviated, and is not validated here. */
 export function parseRunId(text: string): { readonly short: string; readonly cell: string } {
   const dash = text.indexOf('-');

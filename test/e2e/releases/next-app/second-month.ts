@@ -69,11 +69,7 @@ export async function repairOutage(shop: Shop): Promise<void> {
   const [, line] = /^\$ (skein runs list .*rerun --failed.*)$/m.exec(readFileSync(GUIDE, 'utf8'))!;
   const repair = line!.replace(/--name \S+/, '--name order');
   assert.equal(submittedIn(await shell(repair)), OUTAGE_JOBS);
-  // A repaired job can expire between the two halves of the command.
-  const again = await shell(`${repair} || true`);
-  assert.equal(submittedIn(again), 0);
-  for (const error of again.match(/^error: .*/gm) ?? [])
-    assert.match(error, /no run has the id|does not exist|has been removed/);
+  assert.equal(submittedIn(await shell(repair)), 0);
   assert.equal((await drained(shop, 'order')).failed, 0);
   await drained(shop, 'confirm');
   await onlyCalls(shop, ids);
