@@ -2,7 +2,7 @@
 import { basename } from 'node:path';
 import { filesOfParam } from '../../../core/cell/spec/files/files.ts';
 import { paramText } from '../../../core/cell/spec/param-text.ts';
-import type { Json } from '../../../records/json.ts';
+import type { Json } from '../../../core/cell/spec/types.ts';
 import { parseRunId } from '../../../core/cell/spec/run-id.ts';
 import { jsonText } from '../../../core/lib/json-text.ts';
 import { pluralize } from '../../../core/text/count.ts';
