@@ -23,6 +23,7 @@ const INTENDED = [
   /^Pipeline\.settle\(0\)\./,
   /\.cache-age was removed$/,
   /^Pipeline\.concurrency\.queue is now optional$/,
+  /^RunningNode\.newHttpToken was removed$/,
 ];
 
 test('the exported types still suit programs for the previous release [full]', (t) => {

@@ -7,6 +7,9 @@ rule_files: [alerts.yaml]
 
 scrape_configs:
   - job_name: skein
+    scheme: https
+    # The tls.crt files of all nodes. Remove this line if a public authority issued their certificates.
+    tls_config: { ca_file: nodes.crt }
     authorization: { credentials_file: skein.token }
     static_configs:
       - targets: ['anser:8080', 'branta:8080', 'chen:8080']

@@ -474,7 +474,7 @@ const optionDefinitions = [
     group: 'Isolation',
     fallback: 'every TCP client needs a token or a login',
     meaning:
-      "Treat TCP connections from the node's own user and root as an admin's, without a token. The Unix socket never needs one.",
+      "Allow the node's own user and root to act as admins over TCP, without a token. The Unix socket never needs one.",
     reference: 'src/options/reference/local-trust.md',
   },
   {

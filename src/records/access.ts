@@ -11,7 +11,7 @@ import {
   trailing,
 } from './shape.ts';
 
-export const roles = ['viewer', 'runner', 'admin', 'worker'] as const;
+const roles = ['viewer', 'runner', 'admin', 'worker'] as const;
 export type Role = (typeof roles)[number];
 
 /** The maximum length of each text in an actor or an audit entry. */

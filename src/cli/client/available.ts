@@ -1,4 +1,5 @@
 /** Reads a run although some of its output values are only on unreachable nodes. */
+import { hiddenFilesError } from '../../api/hidden-files.ts';
 import { isSkeinError } from '../../errors.ts';
 import type { RunJson } from '../../http/views/runs.ts';
 import { line, type CliIo } from '../io.ts';
@@ -31,6 +32,16 @@ export function availableRun(
   input: Omit<CallInput<'GET /api/v1/runs/{run}'>, 'run'> = {},
 ): Promise<RunJson> {
   return getAvailable(client, 'GET /api/v1/runs/{run}', { run, ...input });
+}
+
+/**
+ * Gets the current state of a run whose files are needed.
+ * @throws SkeinError UNAUTHORISED if they are hidden from this client.
+ */
+export async function runWithFiles(client: Client, run: string): Promise<RunJson> {
+  const found = await availableRun(client, run, { query: { consistency: 'strong' } });
+  if (found.filesHidden) throw hiddenFilesError();
+  return found;
 }
 
 /** Reports the missing values of a run that was printed for a program, and returns whether it did. */

@@ -52,6 +52,7 @@ const rotate = defineCommand({
   summary: 'Set a new cluster key without stopping the cluster',
   details: [
     'Every node stores a new key, and then stops accepting the old one. Runs continue. If a node is unreachable, the command names it and changes nothing.',
+    'Each node also replaces its generated `http.token`. The command names the nodes whose token you supply, which you must change yourself.',
     'The secrets in earlier backups still need the old key, so it is kept in a file that the command names.',
   ],
   reference: 'src/cli/commands/key-rotate.md',
@@ -64,7 +65,7 @@ const rotate = defineCommand({
     const result = await write('POST /api/v1/key:rotate', {
       body: { force: flags.force === true },
     });
-    const { nodeCount, leftOut, unconfirmed, staleSources, oldKey } = result;
+    const { nodeCount, leftOut, unconfirmed, staleSources, keptTokens, oldKey } = result;
     const kept =
       oldKey === undefined
         ? 'keyring.json in the data directory'
@@ -73,6 +74,13 @@ const rotate = defineCommand({
       [
         `Rotated the cluster key on ${formatCount(nodeCount, 'node')}. \`${programName()} key show\` prints the new key.`,
         `The secrets in earlier backups need the old key. It is kept in ${kept}; save that file for as long as you keep them.`,
+        keptTokens === undefined
+          ? 'The HTTP tokens were not replaced. Change the token of each node, and restart it.'
+          : `Each generated http.token was replaced, so browsers log in again with \`${programName()} open\`.`,
+        ...(keptTokens ?? []).map(
+          ({ node, source }) =>
+            `${node} still accepts the HTTP token in ${source}. Change it, and restart the node.`,
+        ),
         ...leftOut.map(
           (node) => `${node} did not get the new key, and must join again (\`skein invite\`).`,
         ),

@@ -27,7 +27,7 @@ import { downloadResults } from './results.ts';
 import { ensureDirectory, type FileSaver } from '../../client/download/save-file.ts';
 import { savingFiles } from './saving-files.ts';
 import { Trees } from '../../client/download/trees.ts';
-import { availableRun, getAvailable, reportUnavailable } from '../client/available.ts';
+import { runWithFiles, getAvailable, reportUnavailable } from '../client/available.ts';
 import { defineCommand, type Session } from '../command.ts';
 import type { FlagsOf } from '../flags.ts';
 import { OwnFiles } from './own-files.ts';
@@ -111,7 +111,7 @@ async function findModules(
   run: string,
   flags: FlagsOf<typeof options>,
 ): Promise<{ readonly found: RunJson; readonly modules: readonly ModuleJson[] }> {
-  const found = await availableRun(client, run, { query: { consistency: 'strong' } });
+  const found = await runWithFiles(client, run);
   const modules = await selectModules(found, flags.module, async (name) =>
     getAvailable(client, 'GET /api/v1/runs/{run}/modules/{module}', {
       run: found.runId,

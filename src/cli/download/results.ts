@@ -30,7 +30,7 @@ import { DownloadLeftovers, finalIdentities } from './leftovers.ts';
 import { Prefetch } from './prefetch.ts';
 import { ensureDirectory } from '../../client/download/save-file.ts';
 import { savingFiles } from './saving-files.ts';
-import { availableRun } from '../client/available.ts';
+import { runWithFiles } from '../client/available.ts';
 
 /**
  * Returns the absolute path of `--out`, if it is given. The directory is checked before the run
@@ -132,9 +132,7 @@ export async function downloadResults(
   client: Client,
   { run, folder, only, leftovers: action, ...known }: WantedResults,
 ): Promise<ExitCode> {
-  const view = await client.reconnecting(() =>
-    availableRun(client, run, { query: { consistency: 'strong' } }),
-  );
+  const view = await client.reconnecting(() => runWithFiles(client, run));
   await known.onView?.(view);
   const spec = known.spec ?? (await client.reconnecting(() => specOf(client, view)));
   if (view.name === 'exec') {

@@ -57,7 +57,7 @@ function usualFiles(port: number, env: ClientIo['env']): string[] {
   const dataDirs = folder === undefined ? known : [folder];
   const places = [dirname(set('SKEIN_KEY_FILE') ?? defaultKeyFile(env)), ...dataDirs];
   return [
-    ...tokenFilesOfPort([...dataDirs, ...known], port),
+    ...tokenFilesOfPort([...new Set([...dataDirs, ...known])], port),
     ...places.map((place) => join(place, HTTP_TOKEN_FILE)),
   ];
 }

@@ -1,10 +1,11 @@
 /** Decides which TCP clients need a token, and describes that policy for the start banner. */
 import type { Socket } from 'node:net';
-import type { HttpToken } from '../../io/key/http-token.ts';
+import { followHttpToken, type HttpToken } from '../../io/key/http-token.ts';
 import { PeerUsers, trustedUsers } from '../../io/peer-user.ts';
 
 export interface HttpAccess {
-  readonly token: string;
+  /** Returns the node's current token. */
+  readonly token: () => string;
   /** The file that holds the token, or '' if it came from the environment. */
   readonly tokenFile: string;
   readonly isTrusted: (socket: Socket) => Promise<boolean>;
@@ -20,13 +21,14 @@ export interface HttpAccess {
  * @param trustsLocal Whether programs of this user and root need no token (`--local-trust`).
  */
 export async function httpAccess(token: HttpToken, trustsLocal: boolean): Promise<HttpAccess> {
-  const { text, source, path } = token;
+  const { source, path } = token;
   const users = new PeerUsers();
   const userOf = (socket: Socket): Promise<number | undefined> => users.userOf(socket);
-  const trusted = trustsLocal && source !== 'environment' ? await trustedUsers() : new Set();
+  const trusted: ReadonlySet<number | undefined> =
+    trustsLocal && source !== 'environment' ? await trustedUsers() : new Set();
   const place = source === 'environment' ? 'SKEIN_HTTP_TOKEN' : path;
   return {
-    token: text,
+    token: followHttpToken(token),
     tokenFile: path,
     userOf,
     isTrusted: async (socket) => trusted.size > 0 && trusted.has(await userOf(socket)),

@@ -6,6 +6,7 @@ import { timingSafeEqual } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { userInfo } from 'node:os';
 import type { FastifyRequest } from 'fastify';
+import { rightsOf } from '../../api/roles.ts';
 import { SkeinError } from '../../errors.ts';
 import { AUDIT_TEXT_LENGTH_MAX, type Actor } from '../../records/access.ts';
 import { digestOf, isClusterToken } from '../../io/key/cluster-token.ts';
@@ -17,8 +18,8 @@ import { hasExpired, type TokenChecker } from './token-checker.ts';
 export interface AuthenticatorInit {
   /** The name of this node. */
   readonly node: string;
-  /** The node's own token, or '' if none is required. */
-  readonly token: string;
+  /** Returns the node's own token, or '' if none is required. */
+  readonly token: () => string;
   /** Undefined if the server accepts no cluster tokens. */
   readonly tokens: TokenChecker | undefined;
   readonly sessions: Sessions;
@@ -86,7 +87,7 @@ export class Authenticator {
   async #needsNoToken(request: FastifyRequest): Promise<boolean> {
     const { isSpoofable, isTrusted, token } = this.#init;
     if (isSpoofable(request)) return false;
-    return token === '' || (!isForwarded(request.headers) && isTrusted(request.raw.socket));
+    return token() === '' || (!isForwarded(request.headers) && isTrusted(request.raw.socket));
   }
 
   /**
@@ -101,7 +102,7 @@ export class Authenticator {
       if (identity !== undefined && hasExpired(identity)) throw expired(identity);
       return identity;
     }
-    const { token: own } = this.#init;
+    const own = this.#init.token();
     const isOwn = own === '' || timingSafeEqual(Buffer.from(sha256), Buffer.from(digestOf(own)));
     return isOwn ? this.#owner('http.token') : undefined;
   }
@@ -137,7 +138,8 @@ export class Authenticator {
   async #ofDigest(sha256: string, asksLeader: boolean): Promise<Identity | undefined> {
     const token = await this.#init.tokens?.find(sha256, asksLeader);
     if (token === undefined) return undefined;
-    const { name, role, id: tokenId, limits } = token;
+    const { name, id: tokenId } = token;
+    const { role, limits } = rightsOf(token);
     return { name, role, sha256, tokenId, ...(limits && { limits }) };
   }
 

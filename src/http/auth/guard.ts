@@ -47,8 +47,8 @@ export function countAgain(request: FastifyRequest): void {
  */
 export async function guard(request: FastifyRequest, init: GuardInit): Promise<Caller | undefined> {
   const { isOpen, operationOf } = request.routeOptions.config;
-  const operation = operationOf?.(request)?.operation;
-  const { role, isSigned } = operation ?? {};
+  const declared = operationOf?.(request);
+  const { role, isSigned } = declared?.operation ?? {};
   if (!init.isLocalSocket(request) && isSigned !== true) checkHostAndOrigin(request, init);
   if (isOpen === true || role === 'anyone') return undefined;
   const caller = await init.authenticate(request);
@@ -60,7 +60,7 @@ export async function guard(request: FastifyRequest, init: GuardInit): Promise<C
     });
   init.rates.count(caller);
   // A request without a role matches no operation, and is answered with 404 or 405.
-  if (operation !== undefined) checkScope(caller, operation);
+  if (declared !== undefined) checkScope(caller, declared);
   if (role !== undefined && !mayCall(caller.role, role))
     throw new SkeinError(
       'UNAUTHORISED',

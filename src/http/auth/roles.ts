@@ -1,10 +1,12 @@
 /** The roles that a route can require, and the callers that have them. */
-import type { Actor, Role, TokenLimits } from '../../records/access.ts';
+import type { Actor, TokenLimits } from '../../records/access.ts';
+import type { Role } from '../../api/roles.ts';
 
 /**
  * The least role that may call a route.
  * - `anyone`: no token is needed.
- * - `viewer`: reads runs, logs, artifacts and the state of the cluster.
+ * - `metrics`: reads only the metrics.
+ * - `viewer`: also reads runs, logs, artifacts and the state of the cluster.
  * - `runner`: also submits and controls runs.
  * - `worker`: takes work over HTTP. It includes neither `viewer` nor `runner`.
  * - `admin`: everything, including all routes that reveal a key or change the cluster.
@@ -30,5 +32,6 @@ export interface Caller extends Identity {
 
 export function mayCall(role: Role, required: RequiredRole): boolean {
   if (role === 'admin' || required === 'anyone' || role === required) return true;
+  if (required === 'metrics') return role !== 'worker';
   return role === 'runner' && required === 'viewer';
 }

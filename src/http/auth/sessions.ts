@@ -1,7 +1,7 @@
 /**
  * Cookie sessions for browsers, which cannot send a token with event streams or downloads. A cookie
  * holds the signed session, so it outlasts a restart. Changing the node's token changes the signing
- * key and ends all sessions.
+ * key, and ends all sessions and login links.
  */
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { cookieValues } from '../tls/secure-cookie.ts';
@@ -22,8 +22,8 @@ interface Grant {
 export interface SessionsInit {
   /** The node ID, which makes the cookie name unique; browsers send cookies to every port of a host. */
   readonly node: string;
-  /** The node's own token. */
-  readonly token: string;
+  /** Returns the node's own token. */
+  readonly token: () => string;
   /** A random secret of the node. Without it, a cookie would allow guessing the token offline. */
   readonly secret: Uint8Array;
   /** Returns the time in ms since the epoch. */
@@ -32,26 +32,33 @@ export interface SessionsInit {
 
 export class Sessions {
   readonly #cookie: string;
-  readonly #key: Buffer;
+  readonly #token: () => string;
+  readonly #secret: Uint8Array;
   readonly #now: () => number;
+  /** The login links by their signed codes, which no longer match once the token has changed. */
   readonly #links = new Map<string, Grant>();
 
   constructor({ node, token, secret, now }: SessionsInit) {
     this.#cookie = `skein-${node.slice(-8)}`;
-    this.#key = createHmac('sha256', secret).update(`skein session\n${token}`).digest();
+    this.#token = token;
+    this.#secret = secret;
     this.#now = now;
   }
 
   /** Returns a new one-time login code, which grants the rights of its creator. */
   newLink(identity: Identity, validMs = LINK_MS): string {
     const login = randomBytes(24).toString('base64url');
-    addBounded(this.#links, LINKS_MAX, login, { until: this.#now() + validMs, identity });
+    addBounded(this.#links, LINKS_MAX, this.#signed(login, undefined), {
+      until: this.#now() + validMs,
+      identity,
+    });
     return login;
   }
 
   takeLink(login: string): Identity | undefined {
-    const link = this.#links.get(login);
-    this.#links.delete(login);
+    const id = this.#signed(login, undefined);
+    const link = this.#links.get(id);
+    this.#links.delete(id);
     return link !== undefined && link.until > this.#now() ? link.identity : undefined;
   }
 
@@ -81,7 +88,10 @@ export class Sessions {
   }
 
   #signed(content: string, user: number | undefined): string {
-    const signature = createHmac('sha256', this.#key).update(`${user}.${content}`);
+    const key = createHmac('sha256', this.#secret)
+      .update(`skein session\n${this.#token()}`)
+      .digest();
+    const signature = createHmac('sha256', key).update(`${user}.${content}`);
     return `${content}.${signature.digest('base64url')}`;
   }
 }

@@ -1,23 +1,42 @@
 /**
- * Enforces the scope of a token. Such a token reads what a viewer reads, and is refused every other
- * operation that does not declare `scoped`. The reducer checks approvals (`core/cell/answers`).
+ * Enforces the scope of a token. Such a token reads its triggers and their runs, and is refused every
+ * other operation that does not declare `scoped`. The reducer checks approvals (`core/cell/answers`).
  */
 import { SkeinError } from '../../errors.ts';
 import type { TokenScope } from '../../records/access.ts';
 import type { TriggerView } from '../../runtime/api.ts';
-import type { Identity, RequiredRole } from './roles.ts';
+import type { Identity } from './roles.ts';
 
 /** What an operation declares about its callers. */
-interface Requirements {
-  readonly role: RequiredRole;
-  readonly scoped?: 'start' | 'approve';
+interface Declaration {
+  readonly method: string;
+  readonly path: string;
+  readonly operation: { readonly scoped?: 'start' | 'approve' | 'read' };
 }
 
 /** @throws SkeinError UNAUTHORISED */
-export function checkScope({ name, limits }: Identity, { role, scoped }: Requirements): void {
+export function checkScope({ name, limits }: Identity, declared: Declaration): void {
   const scope = limits?.scope;
-  if (scope === undefined || role === 'viewer') return;
+  const { scoped } = declared.operation;
+  if (scope === undefined || scoped === 'read' || subjectOf(declared) !== undefined) return;
   if (scoped === undefined || scope[scoped].length === 0) throw outOfScope(name, scope);
+}
+
+/** Returns what an operation reads, if that is the one run or trigger in its path. */
+export function subjectOf({ method, path }: Declaration): 'run' | 'trigger' | undefined {
+  if (method !== 'GET') return undefined;
+  return (['run', 'trigger'] as const).find((name) => path.includes(`{${name}}`));
+}
+
+/** Returns the triggers whose runs the caller may read, or undefined if it may read all runs. */
+export function readableTriggers({ limits }: Identity): readonly string[] | undefined {
+  return limits?.scope && [...new Set([...limits.scope.start, ...limits.scope.approve])];
+}
+
+/** @param trigger The name of a trigger, or undefined for a run that has none. */
+export function mayReadTrigger(caller: Identity, trigger: string | undefined): boolean {
+  const readable = readableTriggers(caller);
+  return readable === undefined || (trigger !== undefined && readable.includes(trigger));
 }
 
 /**
@@ -73,9 +92,9 @@ export function checkNoSlotLimit({ name, limits }: Identity, action: string): vo
   );
 }
 
-function outOfScope(name: string, { start, approve }: TokenScope): SkeinError {
+export function outOfScope(name: string, { start, approve }: TokenScope): SkeinError {
   const rights = [
-    'read',
+    'read its triggers and their runs',
     ...(start.length === 0 ? [] : [`start ${start.join(', ')}`]),
     ...(approve.length === 0 ? [] : [`approve the runs of ${approve.join(', ')}`]),
   ];

@@ -21,6 +21,7 @@ export const clientOperations = [
   operation('GET /api/v1/openapi.json', {
     summary: 'Get the OpenAPI 3.1 document',
     role: 'viewer',
+    scoped: 'read',
     answer: z.looseObject({ openapi: z.string() }),
     handle: ({ openApi }) => openApi(),
   }),

@@ -2,7 +2,8 @@
 import { randomUUID } from 'node:crypto';
 import * as z from 'zod';
 import { AUDIT_ENTRIES_MAX } from '../../core/cell/spec/limits.ts';
-import { AUDIT_TEXT_LENGTH_MAX, roles } from '../../records/access.ts';
+import { rightsOf, roles, storedRights } from '../../api/roles.ts';
+import { AUDIT_TEXT_LENGTH_MAX } from '../../records/access.ts';
 import type { Token } from '../../runtime/client/access-queries.ts';
 import type { ClusterAccess } from '../../runtime/client/cluster-access.ts';
 import { digestOf, newClusterToken } from '../../io/key/cluster-token.ts';
@@ -137,7 +138,7 @@ export const accessOperations = [
       const token = newClusterToken();
       const { name, role, sha256 = digestOf(token) } = body;
       const limits = storedLimits(role, body.limits);
-      const value = { role, sha256, by: callerOf(request).name, ...(limits && { limits }) };
+      const value = { ...storedRights({ role, limits }), sha256, by: callerOf(request).name };
       const made = await accessOf(clusterAccess).createToken(name, value, write);
       return { ...presentToken(made), ...(body.sha256 === undefined && { token }) };
     },
@@ -174,7 +175,9 @@ export const accessOperations = [
   }),
 ];
 
-function presentToken({ name, id, role, createdAt, by, limits }: Token): View<typeof tokenSchema> {
+function presentToken(token: Token): View<typeof tokenSchema> {
+  const { name, id, createdAt, by } = token;
+  const { role, limits } = rightsOf(token);
   return { name, id, role, createdAt, createdBy: by, ...limitsField(limits) };
 }
 

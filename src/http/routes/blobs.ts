@@ -34,7 +34,8 @@ import { declaredFields } from '../../api/view.ts';
 export const blobOperations = [
   operation('GET /api/v1/blobs', {
     summary: 'List the blobs on this node',
-    role: 'viewer',
+    // A CID gives access to its blob.
+    role: 'admin',
     query: blobsQuerySchema,
     answer: view.blobListSchema,
     handle: async ({ blobs }, { query: { standing } }) => {
@@ -138,6 +139,7 @@ export const blobOperations = [
   operation('POST /api/v1/blobs:read', {
     summary: 'Download many small files in one response',
     role: 'viewer',
+    scoped: 'read',
     description:
       'Each file is at most 128 KiB and is prefixed with its length as four big-endian bytes. Missing blobs are fetched from other nodes first.',
     body: readBodySchema,
@@ -151,12 +153,14 @@ export const blobOperations = [
   operation('GET /api/v1/blobs/{cid}', {
     summary: 'Show how much of a blob is on this node',
     role: 'viewer',
+    scoped: 'read',
     answer: view.blobProgressSchema,
     handle: ({ blobs }, { params }) => blobs.progress(params.cid),
   }),
   operation('GET /api/v1/blobs/{cid}/content', {
     summary: 'Download a blob',
     role: 'viewer',
+    scoped: 'read',
     description:
       'A missing blob is fetched from other nodes first. `Range` selects one byte range (206, or 416 if it starts past the end). The `ETag` is the CID, for use with `If-Range` and `If-None-Match` (304).',
     query: contentQuerySchema,
@@ -181,6 +185,7 @@ export const blobOperations = [
   operation('GET /api/v1/blobs/{cid}/files', {
     summary: 'List the files of a file list',
     role: 'viewer',
+    scoped: 'read',
     description: 'An output with several files is stored as a file list (its `kind` is `tree`).',
     query: filesQuerySchema,
     answer: view.blobFilesSchema,
@@ -206,6 +211,7 @@ export const blobOperations = [
   operation('POST /api/v1/blobs/{cid}:fetch', {
     summary: 'Copy a blob to this node',
     role: 'viewer',
+    scoped: 'read',
     description:
       'Returns 200 once the blob is complete, or 202 with the progress if it is still being transferred after `waitMs` (at most 10 s).',
     body: fetchBodySchema,

@@ -8,6 +8,8 @@ import type { NodeApi, NodeView, WriteOptions } from '../../runtime/api.ts';
 import { vouchBodySchema } from '../server/schemas.ts';
 import * as view from '../views/cluster.ts';
 import { warningShape } from '../views/common.ts';
+import { callerOf } from '../auth/guard.ts';
+import { readableTriggers } from '../auth/token-scope.ts';
 import { operation, alias } from '../server/operation.ts';
 import { nodesMatching } from '../../core/lib/node-lookup.ts';
 
@@ -16,6 +18,7 @@ const drainedSchema = view.nodeViewSchema.extend(warningShape).meta({ id: 'NodeD
 const listNodes = operation('GET /api/v1/nodes', {
   summary: 'List all known nodes',
   role: 'viewer',
+  scoped: 'read',
   answer: view.nodeListSchema,
   handle: ({ api }) => {
     const nodes = api.nodes().map(view.presentNode);
@@ -27,9 +30,13 @@ export const clusterOperations = [
   operation('GET /api/v1/status', {
     summary: 'Show the leader, the voters and how many nodes can fail',
     role: 'viewer',
+    scoped: 'read',
     answer: view.statusSchema,
-    handle: ({ api, httpUrl, cgroupsProblem = '', bootstrap = [] }) => ({
-      ...view.presentStatus(api.status(), httpUrl()),
+    handle: ({ api, httpUrl, cgroupsProblem = '', bootstrap = [] }, { request }) => ({
+      ...view.statusOfTriggers(
+        view.presentStatus(api.status(), httpUrl()),
+        readableTriggers(callerOf(request)),
+      ),
       ...(cgroupsProblem !== '' && { cgroupsProblem }),
       ...(bootstrap.length > 0 && { bootstrap: [...bootstrap] }),
     }),

@@ -12,6 +12,7 @@ import {
   sendArchive,
   treeOfRef,
 } from '../server/archive.ts';
+import { requireFiles } from '../auth/read-access.ts';
 import { jsonChunks } from '../server/large-json.ts';
 import { artifactsQuerySchema, presentArtifacts, runArtifactsSchema } from '../views/artifacts.ts';
 import { lazyRunJson } from '../views/runs.ts';
@@ -24,9 +25,11 @@ export const fileOperations = [
   operation('GET /api/v1/runs/{run}/artifacts', {
     summary: "List a run's artifacts, one page of modules at a time",
     role: 'viewer',
+    showsFiles: true,
     query: artifactsQuerySchema,
     answer: runArtifactsSchema,
-    handle: async ({ api }, { params, query: { module } }) => {
+    handle: async ({ api }, { params, query: { module }, request }) => {
+      requireFiles(request);
       const { runId, moduleList } = await api.withRun(
         params.run,
         { partial: true },
@@ -47,11 +50,13 @@ export const fileOperations = [
   operation('GET /api/v1/runs/{run}/files', {
     summary: "Download a run's artifacts as a zip archive",
     role: 'viewer',
+    showsFiles: true,
     description:
       'The archive contains `MODULE/OUTPUT/…` and `run.json`, unless `layout` is `final`. That layout fails with 410 if the run finished too long ago.',
     query: runFilesQuerySchema,
     answer: 'bytes',
-    handle: async ({ api, blobs }, { params, query, reply }) => {
+    handle: async ({ api, blobs }, { params, query, request, reply }) => {
+      requireFiles(request);
       const { module: wanted, layout, suffix } = query;
       const run = await api.run(params.run, { partial: true });
       const modules = await selectModules(run, wanted, async (name) =>

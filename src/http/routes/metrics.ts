@@ -4,7 +4,7 @@ import { operation } from '../server/operation.ts';
 export const metricsOperations = [
   operation('GET /metrics', {
     summary: 'Get metrics in the Prometheus text format',
-    role: 'viewer',
+    role: 'metrics',
     description:
       'Counting starts at the first scrape. Labels hold the names of the first 64 pipelines; later ones are labelled `other`.',
     answer: 'text',

@@ -1,5 +1,5 @@
 /** Routes to list, inspect, control and follow runs. */
-import type { FastifyReply } from 'fastify';
+import type { FastifyReply, FastifyRequest } from 'fastify';
 import * as z from 'zod';
 import type { RunId } from '../../core/lib/ids.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
@@ -7,6 +7,9 @@ import type { NodeApi, ReadOptions, SubmitAnswer } from '../../runtime/api.ts';
 import { sendLarge } from '../server/large-json.ts';
 import * as queue from '../views/queue.ts';
 import { callerOf } from '../auth/guard.ts';
+import { hidesFiles, moduleWithoutFiles, runWithoutFiles } from '../auth/read-access.ts';
+import { readableTriggers } from '../auth/token-scope.ts';
+import type { LazyRunView } from '../../runtime/client/views/views.ts';
 import { runListSchema } from '../views/run-lists.ts';
 import {
   allEventsQuerySchema,
@@ -66,17 +69,22 @@ export const runOperations = [
   operation('GET /api/v1/runs', {
     summary: 'List runs, newest first',
     role: 'viewer',
+    scoped: 'read',
     query: runsQuerySchema,
     answer: runListSchema,
-    handle: ({ api }, { query }) => listRuns(api, query),
+    handle: ({ api }, { query, request }) =>
+      listRuns(api, query, readableTriggers(callerOf(request))),
   }),
   operation('GET /api/v1/runs/{run}', {
     summary: 'Get a run with its modules',
     role: 'viewer',
+    showsFiles: true,
     query: valuesQuerySchema,
     answer: runView.runViewSchema,
     handle: async ({ api }, { params: { run }, query, reply }) =>
-      api.withRun(run, readOptions(query), (view) => sendLarge(reply, runView.lazyRunJson(view))),
+      api.withRun(run, readOptions(query), (view) =>
+        sendLarge(reply, runView.lazyRunJson(shown(view, reply.request))),
+      ),
   }),
   operation('POST /api/v1/runs/{run}:cancel', {
     summary: 'Cancel a run',
@@ -200,10 +208,13 @@ export const runOperations = [
   operation('GET /api/v1/runs/{run}/modules/{module}', {
     summary: 'Get a module',
     role: 'viewer',
+    showsFiles: true,
     query: valuesQuerySchema,
     answer: runView.moduleSchema,
-    handle: async ({ api }, { params: { run, module }, query }) =>
-      runView.presentModule(await api.moduleOf(run, module, readOptions(query))),
+    handle: async ({ api }, { params: { run, module }, query, request }) => {
+      const view = await api.moduleOf(run, module, readOptions(query));
+      return runView.presentModule(hidesFiles(request) ? moduleWithoutFiles(view) : view);
+    },
   }),
   operation('GET /api/v1/runs/{run}/modules/{module}/executions', {
     summary: 'List the executions of a module',
@@ -219,11 +230,12 @@ export const runOperations = [
   operation('GET /api/v1/runs/{run}/modules', {
     summary: 'List the modules of a run',
     role: 'viewer',
+    showsFiles: true,
     query: valuesQuerySchema,
     answer: runView.moduleListSchema,
     handle: async ({ api }, { params: { run }, query, reply }) =>
       api.withRun(run, readOptions(query), (view) =>
-        sendLarge(reply, runView.lazyModuleListJson(view)),
+        sendLarge(reply, runView.lazyModuleListJson(shown(view, reply.request))),
       ),
   }),
   operation('GET /api/v1/runs/{run}/explain', {
@@ -249,6 +261,7 @@ export const runOperations = [
     ...events,
     summary: 'Stream the events of a run',
     role: 'viewer',
+    showsFiles: true,
     description:
       'Sends `run` (queued, paused, resumed, next in its `concurrency` group, finished), `module` and `copy` (a hedged execution started, or one of the two ended). The stream ends with `final`. With `Prefer: events=final`, the node may omit all events before the end of the run.',
     headers: { ...events.headers, Prefer: preferencesSchema },
@@ -256,7 +269,9 @@ export const runOperations = [
     handle: async ({ api, runStreams }, { params: { run }, query, headers, reply }) => {
       const { runId } = await api.summary(run);
       const after = headers['Last-Event-ID'] ?? query.after;
-      const extras = { results: query.results === 'true' };
+      const extras = hidesFiles(reply.request)
+        ? { hidesFiles: true }
+        : { results: query.results === 'true' };
       const scope = headers.Prefer?.includes('events=final') === true ? 'end' : 'all';
       runStreams.follow(reply, runId, after, query.final, extras, scope);
     },
@@ -265,27 +280,26 @@ export const runOperations = [
     ...events,
     summary: 'Stream the events of all runs',
     role: 'viewer',
+    scoped: 'read',
     description:
       'With `cluster=true` it also sends `node` (`change` is `came`, `left`, `lost`, `drained` or `undrained`), `cell` (`leads` or `voters`) and `queue` (`paused` or `resumed`), which are replayed after `Last-Event-ID`. It also sends `status` (the cluster status) and `nodes` (new or changed `nodes`, and the IDs of those that are `gone`; with `complete`, `nodes` lists them all), at the start and on every change, without an ID; and a comment every second. Otherwise, with `Prefer: events=final`, the node may send only the ends of runs, with their `values`.',
     headers: { ...events.headers, Prefer: preferencesSchema },
     query: allEventsQuerySchema,
     handle: ({ runStreams }, { query, headers, reply }) => {
       const after = headers['Last-Event-ID'] ?? query.after;
-      if (query.cluster === 'true')
-        runStreams.followAll(reply, after, { valuesOf: query.valuesOf });
+      const triggers = readableTriggers(callerOf(reply.request));
+      const extras = { valuesOf: query.valuesOf, triggers };
+      if (query.cluster === 'true') runStreams.followAll(reply, after, extras);
       else if (headers.Prefer?.includes('events=final') === true)
-        runStreams.follow(
-          reply,
-          '',
-          after,
-          'summary',
-          { valuesOf: query.valuesOf, runValues: true },
-          'end',
-        );
-      else runStreams.follow(reply, '', after, 'summary', { valuesOf: query.valuesOf });
+        runStreams.follow(reply, '', after, 'summary', { ...extras, runValues: true }, 'end');
+      else runStreams.follow(reply, '', after, 'summary', extras);
     },
   }),
 ];
+
+function shown(run: LazyRunView, request: FastifyRequest): LazyRunView {
+  return hidesFiles(request) ? runWithoutFiles(run) : run;
+}
 
 function readOptions(query: z.output<typeof valuesQuerySchema>): ReadOptions {
   const { consistency = 'local', partial } = query;
@@ -295,6 +309,7 @@ function readOptions(query: z.output<typeof valuesQuerySchema>): ReadOptions {
 async function listRuns(
   api: NodeApi,
   query: z.infer<typeof runsQuerySchema>,
+  triggers: readonly string[] | undefined,
 ): Promise<View<typeof runListSchema>> {
   const { limit, cursor, phase, status, name, find, trigger, since, group, consistency } = query;
   const { findGit, branch, tag, commit } = query;
@@ -314,6 +329,7 @@ async function listRuns(
     ...(find !== undefined && { find }),
     ...(findGit === 'true' && { findGit: true }),
     ...(trigger !== undefined && { trigger }),
+    ...(triggers !== undefined && { triggers }),
     ...((branch ?? tag ?? commit) !== undefined && { git: { branch, tag, commit } }),
     ...(since !== undefined && { submittedMin: Date.parse(since) }),
     ...(consistency !== undefined && { consistency }),

@@ -1,5 +1,6 @@
 /** Routes with which browsers log in. */
 import * as z from 'zod';
+import { roles } from '../../api/roles.ts';
 import { SkeinError } from '../../errors.ts';
 import { callerOf } from '../auth/guard.ts';
 import { mayCall } from '../auth/roles.ts';
@@ -25,7 +26,7 @@ const viewerSchema = z
     name: z
       .string()
       .meta({ description: 'The name of the token, or `USER@NODE` for the owner of the node' }),
-    role: z.enum(['viewer', 'runner', 'worker', 'admin']),
+    role: z.enum(roles),
     ...limitsShape,
   })
   .meta({ id: 'Viewer' });
@@ -57,6 +58,7 @@ export const sessionOperations = [
   operation('GET /api/v1/session', {
     summary: 'Get the name, role and limits of the caller',
     role: 'viewer',
+    scoped: 'read',
     answer: viewerSchema,
     handle: (_services, { request }) => {
       const { name, role, limits } = callerOf(request);
@@ -66,6 +68,7 @@ export const sessionOperations = [
   operation('POST /api/v1/session:link', {
     summary: 'Create a login link for the web UI',
     role: 'viewer',
+    scoped: 'read',
     description:
       'The link can be used once, within one minute. It grants the role and limits of the caller.',
     answer: loginLinkSchema,

@@ -9,6 +9,7 @@ import { evaluateEnv } from '../../pipeline/expressions/expressions.ts';
 import { withoutSecretVariables } from '../../pipeline/expressions/secret-references.ts';
 import { paramsForRerun } from '../../pipeline/compile/origin.ts';
 import type { ModuleView, NodeApi } from '../../runtime/api.ts';
+import { requireFiles } from '../auth/read-access.ts';
 import { abortOf } from '../server/abort-signal.ts';
 import { sendLarge } from '../server/large-json.ts';
 import { authoredView, givenOfRun, textOfRun } from '../../io/submissions/run-origin.ts';
@@ -94,9 +95,11 @@ export const specOperations = [
   operation('GET /api/v1/runs/{run}/modules/{module}/reproduction', {
     summary: 'Get what `skein debug` needs to run a module elsewhere',
     role: 'viewer',
+    showsFiles: true,
     description: 'It has no values of secrets. Fails with 400 if the module cannot be reproduced.',
     answer: reproductionSchema,
-    handle: async ({ api }, { params: { run, module }, reply }) => {
+    handle: async ({ api }, { params: { run, module }, request, reply }) => {
+      requireFiles(request);
       const { runId } = await api.summary(run);
       return sendLarge(reply, await api.reproduction(runId, module, abortOf(reply)));
     },

@@ -26,7 +26,7 @@ import { acceptTls } from '../tls/shared-port.ts';
 
 export interface ListenInit extends Omit<
   HttpInit,
-  'localSockets' | 'httpUrl' | 'pageUrls' | 'onAuthenticated'
+  'localSockets' | 'httpUrl' | 'pageUrls' | 'onAuthenticated' | 'hasCertificate'
 > {
   /**
    * The maximum number of open TCP connections.
@@ -82,6 +82,7 @@ export async function listenHttp(init: ListenInit): Promise<HttpListener> {
     ...init,
     allowedHosts: [...(init.allowedHosts ?? []), init.host, hostname(), ...certified],
     localSockets,
+    hasCertificate: certificate !== undefined,
     onAuthenticated: (socket) => connections.authenticated(socket),
     httpUrl: () => url,
     pageUrls: () => pageUrls(init.host, portOf(tcp), init.certificate?.current()),

@@ -16,9 +16,13 @@ export interface Operation {
   readonly role: RequiredRole;
   /**
    * Opens the operation to tokens whose scope has this right (`auth/token-scope.ts`). The handler or
-   * the reducer must then check the trigger.
+   * the reducer must then check the trigger. With `read`, it is open to every scope, and the handler
+   * leaves out other triggers and their runs. A GET of one run or trigger needs no declaration,
+   * because `auth/read-access.ts` checks its path.
    */
-  readonly scoped?: 'start' | 'approve';
+  readonly scoped?: 'start' | 'approve' | 'read';
+  /** Set if the response refers to the files of the run in its path. The handler must ask `hidesFiles`. */
+  readonly showsFiles?: true;
   /**
    * Set for a replicated write. It accepts an `Idempotency-Key`, and its response gets the partition
    * warning if `answer` has the field `warning`.

@@ -12,6 +12,9 @@ import type { EventStream } from '../streams/event-stream.ts';
 import { auditChanges } from '../auth/audit-hook.ts';
 import { Authenticator } from '../auth/authenticator.ts';
 import { guard, hostName, isAdmitted, isLanName, type GuardInit } from '../auth/guard.ts';
+import { OwnerStreams } from '../auth/owner-streams.ts';
+import { requireHttps } from '../tls/require-https.ts';
+import { checkReads } from '../auth/read-access.ts';
 import { RequestRates } from '../auth/request-rates.ts';
 import { TokenChecker } from '../auth/token-checker.ts';
 import { HTTP_BODY_BYTES_MAX } from '../limits.ts';
@@ -125,7 +128,8 @@ function startServices(app: FastifyInstance, init: HttpInit, served: Served): Se
 
 /** Adds the hooks that authorise and audit all requests. */
 function protect(app: FastifyInstance, init: HttpInit): AuthServices {
-  const { token = '', clusterAccess, localSockets, allowedHosts = [] } = init;
+  const { token: given = '', clusterAccess, localSockets, allowedHosts = [] } = init;
+  const token = typeof given === 'string' ? () => given : given;
   const { isTrusted = async () => false, userOf = async () => undefined } = init;
   const { nodeId, name: node } = init.api.status().node;
   const sessions = new Sessions({
@@ -153,14 +157,19 @@ function protect(app: FastifyInstance, init: HttpInit): AuthServices {
     allowedHosts,
     isLocalSocket,
   };
+  const ownerStreams = new OwnerStreams(token);
+  if (init.hasCertificate === true) requireHttps(app, isLocalSocket);
   app.addHook('onRequest', async (request, reply) => {
     const caller = await guard(request, guardInit);
     if (caller === undefined) return;
     if (!isLocalSocket(request)) init.onAuthenticated?.(request.raw.socket);
+    if (caller.sha256 === undefined && request.method === 'GET' && !isLocalSocket(request))
+      ownerStreams.watch(reply.raw);
     // A deletion is left to finish, so that a token can revoke itself and get the response.
     if (caller.sha256 !== undefined && request.method !== 'DELETE')
       tokens?.watch(caller.sha256, reply.raw);
   });
+  checkReads(app, init.api);
   app.addHook('onClose', async () => tokens?.close());
   app.decorate('newOwnerLogin', () => sessions.newLink(authenticator.user, Infinity));
   if (clusterAccess !== undefined) auditChanges(app, clusterAccess);

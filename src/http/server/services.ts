@@ -75,10 +75,15 @@ export interface HttpInit {
   /** The Skein version, for the OpenAPI document. */
   readonly version: string;
   /**
-   * The bearer token for TCP, or '' for none.
+   * The node's own token, or a function that returns its current one. With '', TCP needs none.
    * @default ''
    */
-  readonly token?: string;
+  readonly token?: string | (() => string);
+  /**
+   * Whether the port also serves HTTPS, which other hosts must then use.
+   * @default false
+   */
+  readonly hasCertificate?: boolean;
   /**
    * The secret from which the key for session cookies is derived.
    * @default random, so that sessions end with the server

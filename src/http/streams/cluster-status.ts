@@ -6,6 +6,7 @@ import type { NodeApi } from '../../runtime/api.ts';
 import {
   presentNode,
   presentStatus,
+  statusOfTriggers,
   type NodeChangesJson,
   type NodeJson,
   type StatusJson,
@@ -29,6 +30,8 @@ export class StatusBroadcaster {
   readonly #httpUrl: () => string;
   /** The clients, and whether each one is up to date. */
   readonly #readers = new Map<EventStream, boolean>();
+  /** The triggers of the clients whose token has a scope. */
+  readonly #scopes = new WeakMap<EventStream, readonly string[]>();
   #timer: NodeJS.Timeout | undefined;
   #status = '';
   #nodes = new Map<string, string>();
@@ -41,7 +44,8 @@ export class StatusBroadcaster {
   }
 
   /** Subscribes a stream and returns a function that unsubscribes it. */
-  follow(stream: EventStream): () => void {
+  follow(stream: EventStream, triggers?: readonly string[]): () => void {
+    if (triggers !== undefined) this.#scopes.set(stream, triggers);
     this.#readers.set(stream, false);
     this.#timer ??= setInterval(() => this.#look(), LOOK_MS).unref();
     this.#look();
@@ -76,13 +80,18 @@ export class StatusBroadcaster {
       const isBehind = stream.unsentBytes() > BEHIND_BYTES;
       if (knows && isBehind) this.#readers.set(stream, news.length === 0);
       if (isBehind || (knows && !isDue)) continue;
-      all ??= Buffer.from(
-        eventText('status', status) + eventText('nodes', { nodes, gone: [], complete: true }),
-      );
-      void stream.sendText(knows ? some : all);
+      const triggers = this.#scopes.get(stream);
+      if (knows && (triggers === undefined || news.length === 0)) void stream.sendText(some);
+      else if (triggers === undefined) void stream.sendText((all ??= wholeText(status, nodes)));
+      else void stream.sendText(wholeText(statusOfTriggers(status, triggers), nodes));
       this.#readers.set(stream, true);
     }
   }
+}
+
+function wholeText(status: StatusJson, nodes: readonly NodeJson[]): Buffer {
+  const changes: NodeChangesJson = { nodes, gone: [], complete: true };
+  return Buffer.from(eventText('status', status) + eventText('nodes', changes));
 }
 
 function eventText(type: string, data: unknown): string {

@@ -12,6 +12,10 @@ export interface EventExtras {
   readonly results?: boolean;
   /** Whether a run that has succeeded gets the `values` of the module with its name. */
   readonly runValues?: boolean;
+  /** If set, the events of all other triggers' runs, and of runs without a trigger, are left out. */
+  readonly triggers?: readonly string[] | undefined;
+  /** Whether the final state of the run leaves out its files. */
+  readonly hidesFiles?: boolean;
 }
 
 const RESULT_PHASES = new Set(['succeeded', 'cached', 'failed']);

@@ -10,6 +10,8 @@ import { isRunFinal } from '../../core/cell/state/state.ts';
 import { addEventStream, type EventStream } from './event-stream.ts';
 import { EventTexts, type Events, type EventText } from './event-texts.ts';
 import { textWithExtras, type EventExtras } from './event-extras.ts';
+import { eventsOfTriggers } from './scoped-events.ts';
+import { runWithoutFiles } from '../auth/read-access.ts';
 import { jsonChunks } from '../server/large-json.ts';
 import { SSE_BUFFER_BYTES_MAX, SSE_TOTAL_BYTES_MAX } from '../limits.ts';
 import { presentSummary, lazyRunJson } from '../views/runs.ts';
@@ -71,7 +73,7 @@ export class RunStreams {
       unwatch();
       endStanding();
     });
-    const endStanding = this.#standing.follow(stream);
+    const endStanding = this.#standing.follow(stream, extras.triggers);
     const unwatch = this.#api.followAll(after, (events) => backlog.add(events));
     this.#begin(stream, backlog, unwatch, '', 'summary', extras);
   }
@@ -110,20 +112,26 @@ export class RunStreams {
     final: 'run' | 'summary',
     extras: EventExtras,
   ): Promise<void> {
+    const select = extras.triggers && eventsOfTriggers(this.#api, extras.triggers);
+    const hasExtras =
+      extras.valuesOf !== undefined || extras.results === true || extras.runValues === true;
     while (!backlog.ended) {
       const next = await backlog.next();
       if (next !== undefined) {
         this.#texts.sent(next.text);
-        await stream.sendText(
-          extras.valuesOf === undefined && extras.results !== true && extras.runValues !== true
-            ? next.text.bytes
-            : await textWithExtras(this.#api, next.events, extras),
-        );
+        const events = select === undefined ? next.events : await select(next.events);
+        const isShared = !hasExtras && events.length === next.events.length;
+        if (events.length > 0)
+          await stream.sendText(
+            isShared ? next.text.bytes : await textWithExtras(this.#api, events, extras),
+          );
       }
       const mayBeOver = next === undefined || next.isEnd;
       if (runId === '' || !mayBeOver || !(await this.#isFinal(runId))) continue;
-      if (final === 'run') await stream.sendPieces('final', await this.#final(runId));
-      else stream.send('final', presentSummary(await this.#api.summary(runId)));
+      if (final === 'summary') stream.send('final', presentSummary(await this.#api.summary(runId)));
+      else if (extras.hidesFiles)
+        await stream.sendPieces('final', await this.#finalText(runId, true));
+      else await stream.sendPieces('final', await this.#final(runId));
       return;
     }
   }
@@ -152,11 +160,12 @@ export class RunStreams {
     return final;
   }
 
-  async #finalText(runId: string): Promise<readonly Buffer[]> {
+  async #finalText(runId: string, hidesFiles = false): Promise<readonly Buffer[]> {
     const chunks: Buffer[] = [];
     // A stream cannot report an error, and its client would reconnect forever.
     await this.#api.withRun(runId, { partial: true }, async (view) => {
-      for await (const chunk of jsonChunks(lazyRunJson(view))) chunks.push(chunk);
+      const shown = hidesFiles ? runWithoutFiles(view) : view;
+      for await (const chunk of jsonChunks(lazyRunJson(shown))) chunks.push(chunk);
     });
     return chunks;
   }

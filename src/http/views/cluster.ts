@@ -414,3 +414,14 @@ export function presentStatus(
     httpUrl,
   });
 }
+
+/** Leaves out the problems of other triggers and pipelines, unless `triggers` is undefined. */
+export function statusOfTriggers(
+  status: StatusJson,
+  triggers: readonly string[] | undefined,
+): StatusJson {
+  if (triggers === undefined) return status;
+  const { undelivered: _undelivered, triggerProblems = [], ...rest } = status;
+  const own = triggerProblems.filter(({ trigger }) => triggers.includes(trigger));
+  return { ...rest, ...(own.length > 0 && { triggerProblems: own }) };
+}

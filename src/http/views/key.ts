@@ -27,6 +27,12 @@ export const rotationSchema = z
     staleSources: z
       .array(z.object({ node: z.string(), source: z.string() }))
       .describe('The variables and key files that still hold the old key, which is ignored'),
+    keptTokens: z
+      .array(z.object({ node: z.string(), source: z.string() }))
+      .exactOptional()
+      .describe(
+        'The variables and files with an HTTP token that was not replaced, and stays valid',
+      ),
     oldKey: z
       .object({ node: z.string(), file: z.string() })
       .exactOptional()

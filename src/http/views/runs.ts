@@ -337,6 +337,10 @@ export const runViewSchema = z
     ...runSummaryShape,
     policy,
     params: values,
+    filesHidden: z.literal(true).exactOptional().meta({
+      description:
+        'Set if `files` are left out, because only the submitter and admins may read them',
+    }),
     logsComplete: z.literal(true).exactOptional().meta({
       description: 'Set if the run has many short logs, and all are known to be kept',
     }),
@@ -544,7 +548,10 @@ export function presentRun(run: RunView): RunJson {
 }
 
 /** Returns a `RunJson` whose modules are converted lazily, during serialisation. */
-export function lazyRunJson(run: LazyRunView): Omit<RunJson, 'moduleList'> & {
+export function lazyRunJson(run: LazyRunView & Pick<RunJson, 'filesHidden'>): Omit<
+  RunJson,
+  'moduleList'
+> & {
   readonly moduleList: MappedList<unknown, ModuleJson>;
 } {
   return {
@@ -552,6 +559,7 @@ export function lazyRunJson(run: LazyRunView): Omit<RunJson, 'moduleList'> & {
     policy: run.policy,
     params: run.params,
     ...(run.spelledParams !== undefined && { spelledParams: run.spelledParams }),
+    ...(run.filesHidden && { filesHidden: true }),
     ...(run.logsComplete && { logsComplete: true }),
     ...(run.images && { images: run.images.map((image) => ({ ...image })) }),
     ...(run.packages && {

@@ -1,5 +1,6 @@
 /** The limits of a token in requests and responses. */
 import * as z from 'zod';
+import type { Role } from '../../api/roles.ts';
 import type { View } from '../../api/view.ts';
 import { SkeinError } from '../../errors.ts';
 import {
@@ -7,7 +8,6 @@ import {
   TOKEN_COUNT_MAX,
   TOKEN_EXPIRY_MAX,
   TOKEN_NAMES_MAX,
-  type Role,
   type TokenLimits,
 } from '../../records/access.ts';
 import { nameSchema, time } from './common.ts';
@@ -42,7 +42,10 @@ export const givenLimitsSchema = z
     requestsPerMinute: amount.meta(about.requestsPerMinute),
     slots: amount.meta(about.slots),
   })
-  .meta({ description: 'With `start` or `approve`, the token can change nothing else' });
+  .meta({
+    description:
+      'With `start` or `approve`, the token reads only those triggers and their runs, and can change nothing else',
+  });
 
 const limitsSchema = z
   .strictObject({

@@ -4,7 +4,7 @@
  */
 import { createHash, randomBytes } from 'node:crypto';
 
-export { roles, TOKEN_COUNT_MAX, TOKEN_EXPIRY_MAX } from '../../records/access.ts';
+export { TOKEN_COUNT_MAX, TOKEN_EXPIRY_MAX } from '../../records/access.ts';
 
 export function newClusterToken(): string {
   return `skein_${randomBytes(32).toString('base64url')}`;

@@ -5,14 +5,16 @@
  * in this file ever contains a token.
  */
 import { randomBytes } from 'node:crypto';
+import { realpathSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { SkeinError, usageError } from '../../errors.ts';
+import { SkeinError, tryOr, usageError } from '../../errors.ts';
 import { HTTP_TOKEN_FORM, isHttpToken } from '../../options/values.ts';
 import { isClusterToken } from './cluster-token.ts';
-import { createSecretFile, secretFileWarnings } from './secret-file.ts';
+import { createSecretFile, replaceSecretFile, secretFileWarnings } from './secret-file.ts';
 import { readSecretFile } from './read-secret-file.ts';
 
 const TOKEN_BYTES = 32;
+const GENERATED_FORM = /^[\w-]{43}$/;
 export const HTTP_TOKEN_FILE = 'http.token';
 
 export interface HttpTokenInit {
@@ -89,9 +91,39 @@ export function readHttpToken(path: string): string | undefined {
   return text;
 }
 
+/**
+ * Returns a function that reads a node's current token. It follows the file, because several nodes
+ * share it and each of them replaces it at a key rotation.
+ */
+export function followHttpToken({ text, path }: HttpToken): () => string {
+  let current = text;
+  return () => {
+    const stored = path === '' ? undefined : tryOr(() => readHttpToken(path), undefined);
+    if (stored !== undefined && !isClusterToken(stored)) current = stored;
+    return current;
+  };
+}
+
+/**
+ * Replaces a generated token. Throws file system errors.
+ * @param isNamed Whether the user has named the file, and so manages it.
+ * @returns False if the user supplies the token, which then stays.
+ */
+export function replaceHttpToken(path: string, isNamed: boolean): boolean {
+  if (path === '' || isNamed) return false;
+  const stored = readHttpToken(path);
+  if (stored !== undefined && !GENERATED_FORM.test(stored)) return false;
+  replaceSecretFile(stored === undefined ? path : realpathSync(path), newToken());
+  return true;
+}
+
+function newToken(): string {
+  return randomBytes(TOKEN_BYTES).toString('base64url');
+}
+
 function create(path: string): boolean {
   try {
-    return createSecretFile(path, randomBytes(TOKEN_BYTES).toString('base64url'));
+    return createSecretFile(path, newToken());
   } catch (error) {
     throw unusable(path, `it cannot be created: ${(error as Error).message}`, true);
   }

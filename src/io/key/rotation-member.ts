@@ -10,6 +10,7 @@ import type { KeyChannel } from '../libp2p/key-channel.ts';
 import { clearAcceptedKey, isKeyAccepted } from './accepted-key.ts';
 import type { ChosenKey } from './choose-key.ts';
 import { fingerprintOf, pskOf } from './cluster-key.ts';
+import { replaceHttpToken } from './http-token.ts';
 import type { Keyring, Rotation } from './keyring.ts';
 import {
   answerSchema,
@@ -27,6 +28,11 @@ export interface RotationMemberInit extends ChosenKey {
   readonly self: NodeId;
   readonly channel: KeyChannel;
   readonly observer: Observer;
+  /**
+   * The file of the node's HTTP token, which is '' for SKEIN_HTTP_TOKEN, and whether the user has
+   * named it. A node that serves no HTTP has none.
+   */
+  readonly httpToken?: { readonly path: string; readonly isNamed: boolean } | undefined;
 }
 
 export class RotationMember {
@@ -37,6 +43,7 @@ export class RotationMember {
   /** Runs while a rotation is pending. */
   #timer: NodeJS.Timeout | undefined;
   #staleSource = '';
+  #keptToken = '';
   #isPolling = false;
   #isStopped = false;
 
@@ -80,6 +87,7 @@ export class RotationMember {
       current: fingerprintOf(this.#keyring.key),
       coordinating: this.coordinating,
       staleSource: this.#staleSource,
+      keptToken: this.#keptToken,
     };
   }
 
@@ -118,6 +126,8 @@ export class RotationMember {
     const { dataDir, key: old } = this.#keyring;
     if (isKeyAccepted(dataDir, old)) clearAcceptedKey(dataDir);
     this.#keepRetired(old);
+    // This comes first, so that a node that crashes here repeats it.
+    this.#keptToken = this.#replaceToken();
     this.#keyring.commit(rotation);
     this.#admitKeys();
     channel.disconnectAllBut(rotation.nodes);
@@ -161,6 +171,20 @@ export class RotationMember {
         replaceSecretFile(realpathSync(path), this.#keyring.key);
     });
     return isDone ? '' : path;
+  }
+
+  /**
+   * Replaces a generated HTTP token, because whoever could read the key could read that too.
+   * @returns The variable or file whose token stays valid, or ''.
+   */
+  #replaceToken(): string {
+    if (this.#init.httpToken === undefined) return '';
+    const { path, isNamed } = this.#init.httpToken;
+    let isReplaced = false;
+    this.#tryTo(`replace the HTTP token in ${path}`, () => {
+      isReplaced = replaceHttpToken(path, isNamed);
+    });
+    return isReplaced ? '' : path || 'SKEIN_HTTP_TOKEN';
   }
 
   /** Finds out the outcome of the pending rotation, if there is one. */

@@ -19,6 +19,8 @@ export const answerSchema = z.object({
   coordinating: z.string(),
   /** The variable or file that still gives the node an earlier key, or ''. */
   staleSource: z.string(),
+  /** The variable or file whose HTTP token stays valid, or ''. A node of level 10 replaces none. */
+  keptToken: z.string().default('http.token or SKEIN_HTTP_TOKEN'),
 });
 
 export type RotationRequest = z.output<typeof requestSchema>;

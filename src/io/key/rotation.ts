@@ -27,6 +27,7 @@ export interface RotationResult {
   readonly leftOut: string[];
   readonly unconfirmed: string[];
   readonly staleSources: { readonly node: string; readonly source: string }[];
+  readonly keptTokens: { readonly node: string; readonly source: string }[];
   readonly oldKey: { readonly node: string; readonly file: string };
 }
 
@@ -67,7 +68,19 @@ export class KeyRotator {
       const { nodeCount, leftOut } = outcome;
       const fingerprint = fingerprintOf(keyring.key);
       const oldKey = this.#oldKey(requestKey);
-      return { fingerprint, nodeCount, leftOut, unconfirmed: [], staleSources: [], oldKey };
+      const keptTokens = sourcesOf(
+        await this.#askAll(this.#knownNodes(), { type: 'state' }),
+        'keptToken',
+      );
+      return {
+        fingerprint,
+        nodeCount,
+        leftOut,
+        unconfirmed: [],
+        staleSources: [],
+        keptTokens,
+        oldKey,
+      };
     }
     if (this.#active !== undefined) throw refusal('another rotation is in progress');
     this.#active = { requestKey, result: this.#rotate(force, requestKey) };
@@ -111,11 +124,8 @@ export class KeyRotator {
       nodeCount: targets.length,
       leftOut,
       unconfirmed: replies.filter((reply) => problemOf(reply) !== '').map(({ name }) => name),
-      staleSources: replies.flatMap(({ name: node, answer }) =>
-        typeof answer === 'string' || answer.staleSource === ''
-          ? []
-          : [{ node, source: answer.staleSource }],
-      ),
+      staleSources: sourcesOf(replies, 'staleSource'),
+      keptTokens: sourcesOf(replies, 'keptToken'),
       oldKey: this.#oldKey(requestKey),
     };
   }
@@ -171,6 +181,15 @@ export class KeyRotator {
       })),
     );
   }
+}
+
+function sourcesOf(
+  replies: readonly Reply[],
+  field: 'staleSource' | 'keptToken',
+): RotationResult['staleSources'] {
+  return replies.flatMap(({ name: node, answer }) =>
+    typeof answer === 'string' || answer[field] === '' ? [] : [{ node, source: answer[field] }],
+  );
 }
 
 function problemOf({ answer }: Reply): string {

@@ -146,6 +146,11 @@ export interface RunListOptions extends ReadOptions {
    */
   readonly trigger?: string;
   /**
+   * Excludes runs that belong to none of the triggers with these names.
+   * @default any
+   */
+  readonly triggers?: readonly string[];
+  /**
    * Excludes runs submitted before this time, in Unix milliseconds.
    * @default all
    */

@@ -5,6 +5,7 @@ import type {
   ModuleExplanation,
   ReadOptions,
   RunListOptions,
+  RunList,
   RunSummary,
   RunView,
 } from '../api.ts';
@@ -59,17 +60,18 @@ export function runReadsApi(client: ClusterClient, runtime: NodeRuntime) {
 
     async runList({ signal, consistency, git, ...list }) {
       const options = { signal, consistency };
-      if (git !== undefined) {
-        // The query has no filter for Git facts, so this node applies it.
-        const all = (await client.read('runs', { limit: 0, phase: '' }, options)) as RunSummary[];
-        return listOfViews(
-          all.filter((run) => hasGit(run, git)),
-          list,
-        );
+      if (git === undefined) {
+        const found = (await client.read(
+          'runs',
+          { limit: 0, phase: '', list },
+          options,
+        )) as RunList;
+        // A node of level 10 ignores `triggers`, and so does not repeat them in its answer.
+        if (list.triggers === undefined || 'triggers' in found) return found;
       }
-      return (await client.read('runs', { limit: 0, phase: '', list }, options)) as ReturnType<
-        typeof listOfViews
-      >;
+      // The query has no filter for Git facts, so this node applies the filters.
+      const all = (await client.read('runs', { limit: 0, phase: '' }, options)) as RunSummary[];
+      return listOfViews(git === undefined ? all : all.filter((run) => hasGit(run, git)), list);
     },
 
     run: (run, options) => readRun(client, run, options),

@@ -20,6 +20,7 @@ const access: Readonly<Record<Token['role'], string>> = {
   viewer: 'View only',
   runner: 'Start and view runs',
   worker: 'Take work over HTTP',
+  metrics: 'Read metrics',
   admin: 'Full access',
 };
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import type { RunJson } from '../../../src/http/views/runs.ts';
-import { noBrowser, openPage } from '../support/browser.ts';
+import { noBrowser, openAsVisitor } from '../support/browser.ts';
 import { Cli, runCli } from '../support/cli.ts';
 import { addTrigger, post, skein } from '../support/features/limited-tokens.ts';
 import { scenario } from '../support/scenario.ts';
@@ -12,8 +12,7 @@ scenario(
   'limited tokens start and approve a trigger, and nothing else',
   {},
   async (cluster, step) => {
-    // With this variable, a local browser must log in too.
-    const node = await cluster.launch('n0', { env: { SKEIN_HTTP_TOKEN: 'secret-of-this-test' } });
+    const node = await cluster.launch('n0');
     await cluster.ready();
     const { httpUrl } = await node.status();
     await addTrigger(cluster, node);
@@ -39,7 +38,7 @@ scenario(
         const { login } = (await (await post(node, ada, 'session:link')).json()) as {
           login: string;
         };
-        const { page } = await openPage(node, `/runs/${runId}#login=${login}`);
+        const { page } = await openAsVisitor(node, `/runs/${runId}#login=${login}`);
         await page.getByText('from ada or grace').waitFor();
         await page.getByRole('button', { name: 'Cancel', disabled: true }).waitFor();
         await page.getByRole('button', { name: 'Approve', exact: true }).click();

@@ -47,7 +47,7 @@ scenario(
       assert.equal(code, 0, stderr);
       assert.match(
         stdout,
-        /^Rotated the cluster key on 3 nodes.*\n.*earlier backups need the old key.*\nn2 still has .* in SKEIN_KEY.*\n$/,
+        /^Rotated the cluster key on 3 nodes.*\n.*earlier backups need the old key.*\nEach generated http.token.*\nn2 still has .* in SKEIN_KEY.*\n$/,
       );
       writeFileSync(gate, '');
       await cluster.check();

@@ -71,8 +71,7 @@ scenario(
   'the web UI lets a user start runs, manage schedules and change settings',
   { skip: noBrowser },
   async (cluster, step) => {
-    // With this variable, local browsers must log in too, so they can have a lesser role.
-    const node = await cluster.launch('n0', { env: { SKEIN_HTTP_TOKEN: 'secret-of-this-test' } });
+    const node = await cluster.launch('n0');
     await cluster.ready();
     for (const [name, text] of Object.entries(files)) {
       mkdirSync(path.dirname(path.join(cluster.root, name)), { recursive: true });

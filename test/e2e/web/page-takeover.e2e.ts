@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Locator, Page } from 'playwright-core';
 import type { ActivityJson } from '../../../src/http/views/cluster.ts';
-import { assertAccessible, noBrowser, openPage } from '../support/browser.ts';
+import { assertAccessible, noBrowser, openAsVisitor, openPage } from '../support/browser.ts';
 import type { Cluster } from '../support/cluster.ts';
 import { waitingFor } from '../support/pipelines.ts';
 import { scenario } from '../support/scenario.ts';
@@ -18,7 +18,7 @@ function button(page: Page, name: string): Locator {
 }
 
 async function logIn(node: TestNode, token: string): Promise<Page> {
-  const { page } = await openPage(node, '/machines', 1440);
+  const { page } = await openAsVisitor(node, '/machines', 1440);
   await page.getByLabel('Token').fill(token);
   await page.getByLabel('Token').press('Enter');
   return page;
@@ -164,7 +164,6 @@ scenario(
   'an operator can recover a partitioned node from the web UI',
   { size: 2, skip: noBrowser },
   async (cluster, step) => {
-    // With this variable, local browsers must log in too, so they can have a lesser role.
     const node = await cluster.launch('n2', { env: { SKEIN_HTTP_TOKEN: ADMIN_TOKEN } });
     await cluster.ready();
     const gate = join(cluster.root, 'gate');

@@ -14,7 +14,12 @@ import { isSkeinError } from '../../../src/errors.ts';
 import { httpAccess } from '../../../src/http/auth/access.ts';
 import { listenHttp } from '../../../src/http/server/listen.ts';
 import { writeHttpNote } from '../../../src/io/data-dir/http-note.ts';
-import { loadHttpToken, type HttpToken } from '../../../src/io/key/http-token.ts';
+import {
+  followHttpToken,
+  loadHttpToken,
+  replaceHttpToken,
+  type HttpToken,
+} from '../../../src/io/key/http-token.ts';
 import { trustedUsers } from '../../../src/io/peer-user.ts';
 import { FakeNode, fakeSpec } from '../../support/fake-node.ts';
 import { sharedBlobs } from '../../support/node-blobs.ts';
@@ -168,6 +173,19 @@ test('the API token file is created once, with owner-only permissions', (t) => {
       isSkeinError(error, 'OPTION_INVALID') && /at least 16 .* on one line/.test(error.message),
   );
   assert.throws(() => loadHttpToken({ ...init, tokenFile: closed }), /cannot be used: ENOTDIR/);
+});
+
+test('only a token that Skein has generated in its usual place is replaced', (t) => {
+  const dataDir = folder(t);
+  const token = loadHttpToken({ token: '', tokenFile: '', keyFile: '', dataDir });
+  const current = followHttpToken(token);
+  assert.equal(replaceHttpToken(token.path, true), false);
+  assert.equal(current(), token.text);
+  assert.equal(replaceHttpToken(token.path, false), true);
+  assert.notEqual(current(), token.text);
+  writeFileSync(token.path, TOKEN);
+  assert.equal(replaceHttpToken(token.path, false), false);
+  assert.equal(current(), TOKEN);
 });
 
 test('the CLI finds the token of a local node and never sends it to another host', (t) => {

@@ -1,116 +1,125 @@
-/** Calls every route with every role, and compares the outcome with the list below. */
+/** Calls every operation as each kind of caller, and compares the outcome with the manual's table. */
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import test from 'node:test';
-import { accessCluster, createToken, OWNER } from './access-cluster.ts';
+import { waitModule } from '../../../sim/workload/waits.ts';
+import { operations } from '../../../src/http/operations.ts';
+import { accessCluster, createToken, OWNER, serve, type Call } from './access-cluster.ts';
 
-/**
- * The routes that each role adds. This list is written by hand and not derived from the
- * declarations. A route that it does not name must be refused to everybody but an admin.
- */
-const granted = {
-  anyone: `
-    GET /livez /readyz /healthz /health /api/health ~/health /client/skein.py
-    POST ~/session`,
-  viewer: `
-    GET ~/runs ~/runs/{run} ~/runs/{run}/table ~/runs/{run}/explain ~/runs/{run}/progress
-    GET ~/runs/{run}/artifacts ~/runs/{run}/files ~/runs/{run}/spec ~/runs/{run}/pipeline ~/runs/{run}/log
-    GET ~/runs/{run}/results ~/runs/{run}/events ~/runs/{run}/modules ~/runs/{run}/modules/{module}
-    GET ~/runs/{run}/modules/{module}/executions ~/runs/{run}/modules/{module}/explain
-    GET ~/runs/{run}/modules/{module}/spec ~/runs/{run}/modules/{module}/log
-    GET ~/runs/{run}/modules/{module}/log/hits ~/events ~/queue ~/queue/explain ~/queue/placement
-    GET ~/runs/{run}/modules/{module}/log/outline ~/queue/runs ~/queue/tasks
-    GET ~/runs/{run}/modules/{module}/reproduction ~/runs/{run}/delivery
-    GET ~/status ~/activity ~/nodes /api/workers ~/nodes/{node} ~/nodes/{node}/modules
-    GET ~/nodes/{node}/history ~/nodes/{node}/loss ~/receivers
-    GET ~/blobs ~/blobs/{cid} ~/blobs/{cid}/content ~/blobs/{cid}/files ~/caches
-    GET ~/triggers ~/triggers/{trigger} ~/triggers/{trigger}/pipeline
-    GET ~/triggers/{trigger}/times ~/triggers/{trigger}/backfills ~/history
-    GET ~/tables ~/tables/{table} ~/tables/{table}/{key} ~/openapi.json /metrics
-    GET ~/workers ~/workers/{worker}
-    GET /jobs /nodes /api/distributed/workers /api/distributed/queue/stats
-    GET /api/distributed/health /api/distributed/execute/{run}
-    GET ~/retention ~/retention/kept ~/cluster/fence-timeout ~/cluster/disk-usage
-    GET ~/session
-    POST ~/blobs:read ~/blobs/{cid}:fetch ~/session:link`,
-  worker: `
-    POST ~/workers ~/nodes ~/workers/{worker}/heartbeat ~/nodes/{worker}/heartbeat ~/claims
-    POST ~/claims/{claim}:progress ~/claims/{claim}:complete ~/claims/{claim}:fail
-    GET ~/claims/{claim}/inputs/{path}
-    PUT ~/claims/{claim}/outputs/{path}
-    GET /jobs/next
-    POST /nodes/register /nodes/{worker}/heartbeat /results
-    POST /api/distributed/workers/register /api/distributed/workers/{worker}/heartbeat
-    DELETE ~/workers/{worker} /api/distributed/workers/{worker}`,
-  runner: `
-    POST ~/runs/{run}/modules/{module}:approve ~/runs/{run}/modules/{module}:reject
-    POST ~/runs/{run}/events/{event}:signal
-    POST ~/runs ~/runs:preview ~/pipelines:check ~/runs/{run}:cancel ~/runs/{run}:pause ~/runs/{run}:resume
-    POST ~/runs/{run}:rerun ~/blobs ~/blobs:pack ~/blobs:list ~/blobs:missing
-    POST ~/triggers ~/triggers/{trigger}:pause ~/triggers/{trigger}:resume ~/triggers/{trigger}:run
-    POST ~/runs:batch ~/triggers/{trigger}:batch
-    POST /jobs /api/distributed/execute ~/triggers:compile ~/triggers:follow
-    POST ~/triggers/{trigger}/backfills ~/triggers/{trigger}/backfills:cancel ~/triggers/{trigger}:dismiss
-    DELETE ~/triggers/{trigger}
-    POST ~/runs/{run}:keep ~/runs/{run}:release
-    POST ~/uploads:report ~/blobs:capacity ~/runs/{run}:confirm ~/shares:list ~/nodes:probe
-    GET ~/uploads/{upload} ~/secrets`,
-};
-
-/** The routes that each right of a scope adds to those of a viewer. */
-const scoped = {
-  start: 'POST ~/triggers/{trigger}:run ~/triggers/{trigger}:batch',
-  approve: 'POST ~/runs/{run}/modules/{module}:approve ~/runs/{run}/modules/{module}:reject',
-};
-
-function routesOf(...lists: readonly string[]): string[] {
-  return lists
-    .flatMap((list) => list.trim().split('\n'))
-    .flatMap((row) => {
-      const [method, ...paths] = row.trim().replaceAll('~', '/api/v1').split(' ');
-      return paths.map((path) => `${method} ${path}`);
-    })
-    .sort();
+interface Row {
+  readonly patterns: readonly string[];
+  readonly callers: readonly string[];
 }
 
-test('each role and each limited token can call exactly the routes it is authorised for', async () => {
-  const { servers } = accessCluster('roles', 1);
+interface Caller {
+  readonly call: Call;
+  readonly token?: string;
+  readonly cookie?: string;
+  /** The words by which the table names it. An admin has none, because it may call everything. */
+  readonly words?: readonly string[];
+}
+
+function rowsOfManual(): Row[] {
+  const page = readFileSync(
+    new URL('../../../docs/behaviour/security.md', import.meta.url),
+    'utf8',
+  );
+  const section = /## Who can call which route[^]*?\n## /.exec(page)![0];
+  return Array.from(section.matchAll(/^\| (`.*) \| (.*) \|$/gm), ([, routes, callers]) => ({
+    patterns: Array.from(routes!.matchAll(/`(.+?)`/g), ([, pattern]) => pattern!),
+    callers: callers!.split(', '),
+  }));
+}
+
+function matches(pattern: string, operation: string): boolean {
+  const expression = pattern.replaceAll('.', String.raw`\.`).replaceAll('*', '.*');
+  return new RegExp(`^${expression}$`).test(operation.replace(' /api/v1/', ' '));
+}
+
+/** Adds a trigger, and returns the ID of a run of it. */
+async function startTrigger(call: Call, name: string): Promise<string> {
+  const spec = { name, params: {}, env: {}, bundles: {}, modules: [waitModule('x', [], {})] };
+  await call(OWNER, 'POST /api/v1/triggers', { payload: { name, spec } });
+  const started = await call(OWNER, `POST /api/v1/triggers/${name}:run`, { payload: {} });
+  return started.json<{ runId: string }>().runId;
+}
+
+async function isAdmitted(
+  { call, token = '', cookie }: Caller,
+  operation: string,
+  params: Readonly<Record<string, string>>,
+): Promise<boolean> {
+  // The invalid query and body stop most requests right after the checks of access.
+  const route = operation.replaceAll(/\{(\w+)\}/g, (_all, name: string) => params[name] ?? 'x');
+  const { statusCode, body } = await call(token, `${route}?after=invalid`, {
+    headers: { 'content-type': 'application/json', ...(cookie && { cookie }) },
+    ...(operation.startsWith('GET') ? {} : { payload: '{' }),
+  });
+  const isHidden = statusCode === 404 && body.includes('RUN_NOT_FOUND');
+  return statusCode !== 401 && statusCode !== 403 && !isHidden;
+}
+
+test('each kind of caller can call exactly the routes that the security model grants it', async () => {
+  const { cluster, servers } = accessCluster('roles', 1);
   const call = servers[0]!;
-  const document = await call(OWNER, 'GET /api/v1/openapi.json');
-  const all = Object.entries(document.json<{ paths: Record<string, object> }>().paths)
-    .flatMap(([path, item]) => Object.keys(item).map((method) => `${method.toUpperCase()} ${path}`))
-    // No role is enough for a webhook, which needs a signature (test/e2e/automation/webhooks.e2e.ts).
-    .filter((route) => route !== 'POST /hooks/{trigger}')
-    .sort();
-  const expected = {
-    nobody: routesOf(granted.anyone),
-    worker: routesOf(granted.anyone, granted.worker),
-    viewer: routesOf(granted.anyone, granted.viewer),
-    runner: routesOf(granted.anyone, granted.viewer, granted.runner),
-    admin: all,
+  const own = { trigger: 'own', run: await startTrigger(call, 'own') };
+  const other = { trigger: 'other', run: await startTrigger(call, 'other') };
+  let tokens = 0;
+  const withToken = async (words: string[], role: string, limits?: object): Promise<Caller> => ({
+    call,
+    token: await createToken(call, `t${tokens++}`, role, limits),
+    ...(role !== 'admin' && { words }),
+  });
+  const inBrowser = async ({ token, ...caller }: Caller): Promise<Caller> => {
+    const { headers } = await call('', 'POST /api/v1/session', { payload: { token } });
+    return { ...caller, cookie: String(headers['set-cookie']).split(';')[0]! };
   };
-  const reading = [granted.anyone, granted.viewer];
+  const localSockets = Object.assign(new WeakSet(), { has: () => true });
   const expiresAt = new Date(Date.now() + 3_600_000).toISOString();
-  const limited: [role: string, limits: object, routes: string[]][] = [
-    ['runner', { start: ['x'], params: ['x'] }, routesOf(...reading, scoped.start)],
-    ['runner', { approve: ['x'] }, routesOf(...reading, scoped.approve)],
-    ['runner', { start: ['x'], approve: ['x'] }, routesOf(...reading, ...Object.values(scoped))],
-    ['runner', { expiresAt, requestsPerMinute: 1000 }, expected.runner],
-  ];
-  const unlimited = Object.entries(expected).map(([role, routes]) => [role, {}, routes] as const);
-  for (const [at, [role, limits, routes]] of [...unlimited, ...limited].entries()) {
-    const token = role === 'nobody' ? '' : await createToken(call, `t${at}`, role, limits);
-    const allowed: string[] = [];
-    for (const route of all) {
-      // The invalid query and body stop most requests right after the guard.
-      const url = `${route.replaceAll(/\{\w+\}/g, 'x')}?after=invalid`;
-      const { statusCode } = await call(token, url, {
-        headers: { 'content-type': 'application/json' },
-        ...(route.startsWith('GET') ? {} : { payload: '{' }),
-      });
-      if (statusCode !== (role === 'nobody' ? 401 : 403)) allowed.push(route);
-    }
-    assert.deepEqual(allowed, routes, `${role} ${JSON.stringify(limits)}`);
+  const callers: Record<string, Caller> = {
+    socket: { call: serve(cluster, cluster.nodes[0]!, { localSockets }) },
+    'http.token': { call, token: OWNER },
+    admin: await withToken([], 'admin'),
+    visitor: { call, words: [] },
+    viewer: await withToken(['viewer'], 'viewer'),
+    'viewer in a browser': await inBrowser(await withToken(['viewer'], 'viewer')),
+    runner: await withToken(['runner'], 'runner'),
+    'limited runner': await withToken(['runner'], 'runner', { expiresAt, requestsPerMinute: 9999 }),
+    worker: await withToken(['worker'], 'worker'),
+    metrics: await withToken(['metrics'], 'metrics'),
+    start: await withToken(['scope', 'start'], 'runner', { start: ['own'], params: ['x'] }),
+    approve: await withToken(['scope', 'approve'], 'runner', { approve: ['own'] }),
+    'scope in a browser': await inBrowser(
+      await withToken(['scope', 'start', 'approve'], 'runner', {
+        start: ['own'],
+        approve: ['own'],
+      }),
+    ),
+  };
+  const rows = rowsOfManual();
+  const unused = new Set(rows.flatMap(({ patterns }) => patterns));
+  const wrong: string[] = [];
+  for (const { name } of operations) {
+    const row = rows.find(({ patterns }) => patterns.some((one) => matches(one, name)))!;
+    for (const pattern of row.patterns) if (matches(pattern, name)) unused.delete(pattern);
+    for (const [kind, caller] of Object.entries(callers))
+      for (const params of name.startsWith('GET') && name.includes('{') ? [own, other] : [own]) {
+        const isGranted =
+          caller.words === undefined
+            ? !row.callers.includes('only with a signature')
+            : ['anyone', ...caller.words].some(
+                (word) =>
+                  row.callers.includes(word) ||
+                  (params === own && row.callers.includes(`${word} (its own)`)),
+              );
+        if ((await isAdmitted(caller, name, params)) !== isGranted)
+          wrong.push(
+            `${kind} is ${isGranted ? 'refused' : 'admitted to'} ${name} (${params.trigger})`,
+          );
+      }
   }
+  assert.deepEqual(wrong, []);
+  assert.deepEqual([...unused], []);
 });
 
 test('escaping or repeating the action in a URL cannot bypass the role check', async () => {

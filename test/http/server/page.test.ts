@@ -101,13 +101,18 @@ test('a valid token starts a web UI session, and a wrong token does not', async 
 });
 
 test('a web UI session survives a restart, but expires after 12 hours or a token change', () => {
-  const init = { node: 'node', token: 'secret', secret: new Uint8Array(32), now: () => 0 };
+  const init = {
+    node: 'node',
+    token: (): string => 'secret',
+    secret: new Uint8Array(32),
+    now: () => 0,
+  };
   const identity = { name: 'guest', role: 'viewer' } as const;
   const [cookie = ''] = new Sessions(init).begin(identity, 1000).split(';');
   const read = (changes: Partial<typeof init>, sent = cookie) =>
     new Sessions({ ...init, ...changes }).identityOf(sent, 1000);
   assert.deepEqual(read({}), identity);
-  assert.equal(read({ token: 'another' }), undefined);
+  assert.equal(read({ token: () => 'another' }), undefined);
   assert.equal(read({ secret: new Uint8Array(32).fill(1) }), undefined);
   assert.equal(read({ now: () => 12 * 3_600_000 }), undefined);
   const raised = Buffer.from(
@@ -133,7 +138,7 @@ test('a login link requires authentication, works once and expires after a minut
   let now = 0;
   const sessions = new Sessions({
     node: 'node',
-    token: '',
+    token: () => '',
     secret: new Uint8Array(32),
     now: () => now,
   });

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from ._errors import ConfigurationError, UntrustedError
-from ._local import connect_to_data_dir, is_loopback, local_token
+from ._local import connect_to_data_dir, is_loopback, local_token_file, read_token
 
 _CONNECT_SECONDS = 5.0
 
@@ -74,13 +74,18 @@ class Connection(http.client.HTTPConnection):
     # A connection that reopened itself would skip the checks of `Connector`.
     auto_open = 0
 
-    def __init__(self, endpoint: Endpoint, connected: socket.socket, token: str) -> None:
+    def __init__(self, endpoint: Endpoint, connected: socket.socket, token: str | Path) -> None:
         super().__init__(endpoint.host, endpoint.port)
         self.endpoint = endpoint
-        self.token = token
+        self._token = token
         self.sock = connected
         #: Unlike `sock`, this stays set while a response that ends the connection is read.
         self.connected = connected
+
+    @property
+    def token(self) -> str:
+        """A file is read for each request, because a key rotation replaces its token."""
+        return read_token(self._token) if isinstance(self._token, Path) else self._token
 
 
 def _check_identity(connection: Connection) -> None:
@@ -131,7 +136,7 @@ class Connector:
             raise UntrustedError("a fingerprint is pinned, but this address uses plain HTTP")
         connected = socket.create_connection((endpoint.host, endpoint.port), _CONNECT_SECONDS)
         try:
-            token = self._token or local_token(connected)
+            token = self._token or local_token_file(connected) or ""
         except BaseException:
             connected.close()
             raise

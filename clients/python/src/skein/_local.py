@@ -119,22 +119,27 @@ def _token_files_of_port(port: int) -> list[Path]:
     return [path for _, path in sorted(found, reverse=True)]
 
 
-def local_token(connection: socket.socket) -> str:
-    """Returns the token from this user's token files, but only for this user's local nodes."""
+def local_token_file(connection: socket.socket) -> Path | None:
+    """Returns the file with this user's token, but only for a connection to one of their nodes."""
     address, port = connection.getpeername()[:2]
     is_local = is_loopback(address) or address == connection.getsockname()[0]
     if not is_local or _is_port_of_another_user(port):
-        return ""
+        return None
     named = os.environ.get("SKEIN_HTTP_TOKEN_FILE")
     if named:
-        try:
-            return Path(named).read_text("ascii").strip()
-        except (OSError, UnicodeError) as error:
-            raise ConfigurationError(f"SKEIN_HTTP_TOKEN_FILE: cannot read {named}") from error
+        if not read_token(Path(named)):
+            raise ConfigurationError(f"SKEIN_HTTP_TOKEN_FILE: cannot read {named}")
+        return Path(named)
     key_file = os.environ.get("SKEIN_KEY_FILE")
     usual = _xdg_directory("XDG_CONFIG_HOME", "APPDATA", ".config")
     places = [Path(key_file).parent if key_file else usual, *known_data_dirs()]
-    for path in _token_files_of_port(port) + [place / "http.token" for place in places]:
-        with contextlib.suppress(OSError, UnicodeError):
-            return path.read_text("ascii").strip()
-    return ""
+    paths = _token_files_of_port(port) + [place / "http.token" for place in places]
+    return next(filter(read_token, paths), None)
+
+
+def read_token(path: Path) -> str:
+    """Returns the token in a file, or "" if it is unreadable."""
+    try:
+        return path.read_text("ascii").strip()
+    except (OSError, UnicodeError):
+        return ""

@@ -461,8 +461,8 @@ class Transport:
 
     def _send_on(self, connection: Connection, request: Request, requires_quorum: bool) -> Response:
         headers = {"Accept": "application/json", **request.headers}
-        if connection.token:
-            headers["Authorization"] = f"Bearer {connection.token}"
+        if token := connection.token:
+            headers["Authorization"] = f"Bearer {token}"
         if requires_quorum:
             headers[_QUORUM_HEADER] = "required"
         usual = _READ_SECONDS if request.method == "GET" else _WRITE_SECONDS

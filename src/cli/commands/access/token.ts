@@ -1,10 +1,10 @@
 /** `skein token create|list|revoke`: manages the tokens of the cluster. */
+import { roles } from '../../../api/roles.ts';
 import { limitsText } from '../../../api/token-limits.ts';
 import { usageError } from '../../../errors.ts';
 import {
   digestOf,
   newClusterToken,
-  roles,
   TOKEN_COUNT_MAX,
   TOKEN_EXPIRY_MAX,
 } from '../../../io/key/cluster-token.ts';
@@ -28,8 +28,8 @@ const create = defineCommand({
   usage: 'create <name>',
   summary: 'Create a token and print it once',
   details: [
-    'A `viewer` reads runs, logs and artifacts. A `runner` also submits and controls runs, and so can run any command on the nodes. An `admin` can do everything. A `worker` can only register HTTP workers and work on their claims.',
-    'With `--start` or `--approve`, the token reads what a viewer reads, and can change nothing else.',
+    'A `viewer` reads runs, logs and artifacts. A `runner` also submits and controls runs, and so can run any command on the nodes. An `admin` can do everything. A `worker` can only register HTTP workers and work on their claims. A `metrics` token reads only `/metrics`.',
+    'With `--start` or `--approve`, the token reads only those triggers and their runs, and can change nothing else.',
   ],
   arguments: { name: 'Who will use the token, as shown in runs and in the audit log' },
   reference: 'src/cli/commands/access/token-create.md',

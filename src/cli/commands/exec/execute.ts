@@ -69,9 +69,6 @@ import { confirmRest } from './streaming/confirm.ts';
 
 const PIPE_NOTICE_MS = 3000;
 const VARIABLE_NAME = /^[A-Za-z_]\w*$/;
-/** Masking would corrupt the output of a command that is meant to write a secret into a file. */
-const UNMASKED_STDOUT =
-  'skein: warning: secrets are not masked in redirected standard output, which is stored as an artifact that viewers can read. Print anything that may contain a secret to standard error';
 
 /**
  * Returns the exit code.
@@ -312,8 +309,6 @@ async function jobOf(
       '{.} and {//} are paths on the share, and files written there are not downloaded; to get a result here, name it with {/.}',
     );
   const plan = await planRun(invocation, local, flags, io.cwd);
-  if (invocation.capturesStdout && flags.secret !== undefined && flags.local !== true)
-    line(io.stderr, UNMASKED_STDOUT);
   return { flags, invocation, plan, foundMs, variables, absoluteResults };
 }
 

@@ -43,7 +43,7 @@ import { withCacheOverrides } from '../../../pipeline/compile/cache/cache-overri
 import type { DryRunJson } from '../../../http/views/dry-run.ts';
 import { dryRunOf } from './dry-run.ts';
 import { dependentsOf, reachable } from '../../../pipeline/compile/dependents.ts';
-import { availableRun, reportUnavailable } from '../../client/available.ts';
+import { runWithFiles, reportUnavailable } from '../../client/available.ts';
 import { withNamedRun } from '../../client/names/named-run.ts';
 import type { HashedFiles } from '../../../io/blobs/hashed-files.ts';
 import { updateTriggerCommand } from '../../../core/text/trigger-command.ts';
@@ -74,7 +74,7 @@ export class Resumption {
   /** @throws SkeinError RUN_NOT_FOUND, RUN_LIVE, RUN_SPEC_GONE */
   static async of(io: CliIo, client: Client, run: string, flags: ResumeFlags): Promise<Resumption> {
     const view = await withNamedRun({ io, client, flags }, run, 'only', (id) =>
-      availableRun(client, id, { query: { consistency: 'strong' } }),
+      runWithFiles(client, id),
     );
     if (view.finishedAt === null)
       throw new SkeinError('RUN_LIVE', `--resume: run ${view.shortId} has not finished yet`, {

@@ -17,7 +17,7 @@ import { NAME_LENGTH_MAX } from '../../../records/limits.ts';
 import type { NodeApi, ReadOptions } from '../../../runtime/api.ts';
 import { triggerToStart, withStoredPipeline } from '../io/fire-trigger.ts';
 import { callerOf } from '../../../http/auth/guard.ts';
-import { checkNoSlotLimit, checkStart } from '../../../http/auth/token-scope.ts';
+import { checkNoSlotLimit, checkStart, mayReadTrigger } from '../../../http/auth/token-scope.ts';
 import { authoredView, textOfRun } from '../../../io/submissions/run-origin.ts';
 import { accepted } from '../../../http/routes/runs.ts';
 import { reasonBodySchema, runSpecSchema } from '../../../http/server/schemas.ts';
@@ -154,10 +154,12 @@ const writing = { role: 'runner', isWrite: true, answer: triggerSchema } as cons
 export const triggerOperations = [
   operation('GET /api/v1/triggers', {
     ...reading,
+    scoped: 'read',
     summary: 'List the triggers, sorted by name',
     answer: triggerListSchema,
-    handle: async ({ api }, { query }) => {
-      const all = await api.triggers.list(readOptions(api, query));
+    handle: async ({ api }, { query, request }) => {
+      const listed = await api.triggers.list(readOptions(api, query));
+      const all = listed.filter(({ name }) => mayReadTrigger(callerOf(request), name));
       const now = Date.now();
       return { count: all.length, triggers: all.map((one) => presentTriggerSummary(one, now)) };
     },

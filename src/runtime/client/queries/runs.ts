@@ -184,10 +184,13 @@ function* runsListed(state: CellState, { limit, phase, list }: RunFilter, { slic
       isJob: ({ spec }: RunRecord) => spec.job !== undefined,
       paramsOf: ({ spec }: RunRecord) => paramSummary(spec),
       triggerKindOf: ({ spec }: RunRecord) => spec.trigger?.kind,
+      triggerNameOf: ({ spec }: RunRecord) => spec.trigger?.name,
       gitOf: ({ spec }: RunRecord) => spec.git,
       summaryOf: (run: RunRecord) => runSummary(state, run),
     };
-    return yield* listWithJobs(state, reader, list, slice);
+    const found = yield* listWithJobs(state, reader, list, slice);
+    if (found instanceof SkeinError || list.triggers === undefined) return found;
+    return { ...found, triggers: list.triggers };
   }
   const bound =
     typeof limit === 'number' && limit > 0 ? Math.min(limit, RUNS_LISTED_MAX) : RUNS_LISTED_MAX;

@@ -23,6 +23,7 @@ export interface Reader<R> {
   readonly isJob: (run: R) => boolean;
   readonly paramsOf: (run: R) => string;
   readonly triggerKindOf: (run: R) => string | undefined;
+  readonly triggerNameOf: (run: R) => string | undefined;
   readonly gitOf: (run: R) => GitNames | undefined;
   readonly summaryOf: (run: R) => RunSummary;
 }
@@ -82,6 +83,7 @@ export function listOfViews(runs: Iterable<RunSummary>, options: RunListOptions)
     isJob: ({ job }) => job !== undefined,
     paramsOf: ({ paramSummary }) => paramSummary ?? '',
     triggerKindOf: ({ trigger }) => trigger?.kind,
+    triggerNameOf: ({ trigger }) => trigger?.name,
     gitOf: ({ git }) => git,
     summaryOf: (run) => run,
   };
@@ -96,9 +98,10 @@ export function filterOf<R extends Listed>(
     find = '',
     findGit = false,
     trigger,
+    triggers,
     submittedMin = 0,
-  }: Pick<RunListOptions, 'name' | 'find' | 'findGit' | 'trigger' | 'submittedMin'>,
-  { commandOf, paramsOf, triggerKindOf, gitOf }: Reader<R>,
+  }: Pick<RunListOptions, 'name' | 'find' | 'findGit' | 'trigger' | 'triggers' | 'submittedMin'>,
+  { commandOf, paramsOf, triggerKindOf, triggerNameOf, gitOf }: Reader<R>,
 ): (run: R, name: string) => boolean {
   const wanted = find.toLowerCase();
   const isParam = wanted.includes('=');
@@ -106,6 +109,7 @@ export function filterOf<R extends Listed>(
     run.submittedAt >= submittedMin &&
     (name === '*' || fitsPattern(own, name)) &&
     (trigger === undefined || (triggerKindOf(run) ?? 'manual') === trigger) &&
+    (triggers === undefined || triggers.includes(triggerNameOf(run) ?? '')) &&
     (wanted === '' ||
       own.toLowerCase().includes(wanted) ||
       commandOf(run)?.toLowerCase().includes(wanted) === true ||

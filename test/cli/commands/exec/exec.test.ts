@@ -109,13 +109,6 @@ test('`run` and `exec` suggest --local if no node is running', async (t) => {
     assert.match((await bed.run(['run', '.', '--local', option])).stderr, /cannot be used with/);
 });
 
-test('`skein exec` warns before storing the output of a command that uses a secret', async (t) => {
-  const bed = new TestBed(t);
-  const warning = /secrets are not masked in redirected standard output/;
-  assert.match((await bed.run(['exec', '--secret', 'TOKEN', 'env'])).stderr, warning);
-  assert.doesNotMatch((await bed.run(['exec', 'env'])).stderr, warning);
-});
-
 test('`:::` lists items, unless a script may mean it as an argument', async (t) => {
   const bed = new TestBed(t);
   const cases: readonly (readonly [string, string, RegExp, string?])[] = [
