@@ -153,6 +153,6 @@ function oneVoter(seats: ClusterCounts): Safety {
         : takeoverMs === undefined
           ? 'automatic takeover is off: if the leader fails, all work waits until it returns'
           : `either node can fail: the other continues alone after ${Math.ceil(takeoverMs / 1000)} s`,
-    safer: `add a third node for immediate failover, including exclusive modules (${SMALL_NODE})`,
+    safer: `add a third node for immediate failover, including jobs, schedules and exclusive modules (${SMALL_NODE})`,
   };
 }
