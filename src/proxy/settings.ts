@@ -1,6 +1,7 @@
 /** Reads HTTP_PROXY, HTTPS_PROXY and NO_PROXY. As in curl, the lower-case names take precedence. */
 import { BlockList, isIP } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
+import { unescape } from 'node:querystring';
 
 export interface ProxySetting {
   /** The value of the variable. It may contain a password. */
@@ -36,7 +37,7 @@ export function noProxyList(): string {
   return process.env['no_proxy'] || process.env['NO_PROXY'] || '';
 }
 
-/** Returns the proxy that may be used for a URL. */
+/** Returns the proxy that the variables set for a URL. `routeTo` also considers its addresses. */
 export function proxyFor(target: URL): ProxySetting | undefined {
   const variable = proxyVariableOf(target);
   if (variable === undefined || isExempt(target)) return undefined;
@@ -45,6 +46,8 @@ export function proxyFor(target: URL): ProxySetting | undefined {
   // With an unescaped / ? or # in the password, a part of the credentials would parse as the host.
   const isValid = /^https?:\/\/[^/\\?#]+\/?$/i.test(text) && URL.canParse(text);
   const url = isValid ? new URL(text) : undefined;
+  // Node.js's agent throws on a `%` that begins no escape.
+  if (url !== undefined) url.password = encodeURIComponent(unescape(url.password));
   return {
     value,
     url,
@@ -57,11 +60,10 @@ function isExempt(target: URL): boolean {
   const name = host.replace(/\.$/, '');
   // The CLI sends the local token to this host's own name and addresses.
   if (name === hostname().toLowerCase()) return true;
-  const own = interfaces().map(({ address }) => address);
   const listed = noProxyList()
     .toLowerCase()
     .split(/[\s,]+/);
-  return ['localhost', ...HOST_SCOPED, ...own, ...listed].some((entry) =>
+  return ['localhost', ...HOST_SCOPED, ...ownAddresses(), ...listed].some((entry) =>
     matches(entry, name, port),
   );
 }
@@ -76,10 +78,9 @@ function matches(entry: string, host: string, port: number): boolean {
   return `.${host}`.endsWith(`.${pattern.replaceAll(/^\*?\.|\.$/g, '')}`);
 }
 
-/** Whether an IP address is private, or in the subnet of one of this host's interfaces. */
-export function isLocalAddress(address: string): boolean {
-  const subnets = interfaces().flatMap(({ cidr }) => cidr ?? []);
-  return [...HOST_SCOPED, ...PRIVATE, ...subnets].some((range) => isInRange(address, range));
+/** Whether an IP address is a loopback, link-local or private one, or belongs to this host. */
+export function isPrivateAddress(address: string): boolean {
+  return [...HOST_SCOPED, ...PRIVATE, ...ownAddresses()].some((range) => isInRange(address, range));
 }
 
 function isInRange(address: string, range: string): boolean {
@@ -92,9 +93,9 @@ function isInRange(address: string, range: string): boolean {
   return list.check(address, familyOf(address));
 }
 
-function interfaces(): { readonly address: string; readonly cidr: string | null }[] {
+function ownAddresses(): string[] {
   try {
-    return Object.values(networkInterfaces()).flatMap((all) => all ?? []);
+    return Object.values(networkInterfaces()).flatMap((all = []) => all.map((one) => one.address));
   } catch {
     // Some sandboxes forbid listing the interfaces.
     return [];

@@ -8,7 +8,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import http from 'node:http';
 import https from 'node:https';
 import { syncBuiltinESMExports } from 'node:module';
-import type { AddressInfo } from 'node:net';
+import net, { type AddressInfo } from 'node:net';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -19,6 +19,7 @@ import { issueSelfSigned } from '../../src/http/tls/self-signed.ts';
 import { webSocketAcceptor } from '../../src/io/libp2p/websocket/sockets.ts';
 import { Collector } from '../../src/io/tracing/collector.ts';
 import { withCheckout } from '../../src/pipeline/git/remote-checkout.ts';
+import { routeTo } from '../../src/proxy/route.ts';
 import { proxyFor } from '../../src/proxy/settings.ts';
 import { errorOf } from '../features/notifications/io/support.ts';
 
@@ -156,6 +157,57 @@ test('proxy errors are retryable, and name the proxy without its password', asyn
   await clientOf(['http://far.test', `http://lan.test:${portOf(plain)}`]).request('GET', '/');
   setProxy('12/hush');
   assert.match(await errorOf('https://far.test/'), /the proxy in https_proxy is not of the form/);
+});
+
+/** Returns what each kind of client reports for a host, with and without TLS. */
+async function errorsFor(host: string): Promise<string[]> {
+  const errors: string[] = [];
+  for (const tls of ['', 's'])
+    errors.push(
+      await errorOf(`http${tls}://${host}/`),
+      String(await knockWebSocket(`ws${tls}://${host}`)),
+      await clientOf([`http${tls}://${host}`])
+        .request('GET', '/')
+        .then(String, String),
+    );
+  return [...errors, (await trace(`https://${host}/`))!.reason];
+}
+
+test('nothing connects directly when the proxy refuses, or Node.js cannot use it', async (t) => {
+  useProxy(t);
+  // The route is chosen for an outside address, but a direct connection would reach this server.
+  const outside = net.createServer((socket) => socket.destroy());
+  const reached = t.mock.fn();
+  await once(outside.on('connection', reached).listen(0, '127.0.0.1').unref(), 'listening');
+  t.after(() => outside.close());
+  t.mock.method(dns.promises, 'lookup', () => Promise.resolve([{ address: '203.0.113.5' }]));
+  syncBuiltinESMExports();
+  const host = `lan.test:${(outside.address() as AddressInfo).port}`;
+
+  setProxy('100%wrong');
+  for (const error of await errorsFor(host)) assert.match(error, /the proxy .* 407/);
+
+  setProxy('hush%40');
+  const flags = process.allowedNodeEnvironmentFlags;
+  Object.assign(process, { allowedNodeEnvironmentFlags: new Set() });
+  t.after(() => Object.assign(process, { allowedNodeEnvironmentFlags: flags }));
+  for (const error of await errorsFor(host)) assert.match(error, /needs Node\.js 22\.21/);
+  assert.equal(reached.mock.callCount(), 0);
+});
+
+test('a server is reached directly only if all its addresses are private', async (t) => {
+  useProxy(t);
+  const lookup = t.mock.method(dns.promises, 'lookup');
+  const isDirect = async (addresses: string): Promise<boolean> => {
+    const found = addresses.split(' ').map((address) => ({ address, family: net.isIP(address) }));
+    lookup.mock.mockImplementation((() => Promise.resolve(found)) as never);
+    syncBuiltinESMExports();
+    return (await routeTo(new URL('https://some.test'))).proxy === undefined;
+  };
+  for (const addresses of ['10.1.2.3', '172.31.0.1 fd00::1', '192.168.0.9', '100.64.0.1', '::1'])
+    assert.ok(await isDirect(addresses), addresses);
+  for (const addresses of ['203.0.113.5', '172.32.0.1', '10.1.2.3 2001:db8::1'])
+    assert.ok(!(await isDirect(addresses)), addresses);
 });
 
 test('NO_PROXY accepts domains, ports and IP ranges, and the local host is never proxied', (t) => {

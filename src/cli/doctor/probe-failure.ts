@@ -86,7 +86,7 @@ export function explainFailure(
     ],
     proxy: [
       reason,
-      `Check the address, the proxy's credentials, and that the proxy allows CONNECT to port ${port}. To bypass the proxy, add ${host} to NO_PROXY.`,
+      `Check the address, the proxy's credentials, and that the proxy allows CONNECT to port ${port}.`,
     ],
     key: [
       'wrong key: a node responded, but the handshake failed because it has a different cluster key',

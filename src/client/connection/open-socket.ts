@@ -1,7 +1,7 @@
 /** Opens the connection to a node, directly or through the proxy that the environment names. */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
-import { proxyFor } from '../../proxy/settings.ts';
+import { hostAndPort, proxyFor } from '../../proxy/settings.ts';
 import type { Endpoint } from './endpoints.ts';
 
 /**
@@ -16,15 +16,14 @@ export async function openSocket(
 ): Promise<Socket> {
   signal?.throwIfAborted();
   if (url === undefined) return connected(connect(socketPath!), timeoutMs, signal);
-  const proxy = proxyFor(url);
-  if (proxy !== undefined) {
-    const { connectByAnyRoute } = await import('../../proxy/connect.ts');
-    const options = { signal, ...(timeoutMs !== undefined && { timeoutMs }) };
-    return (await connectByAnyRoute(url, proxy, options)).socket;
-  }
-  const host = url.hostname.replace(/^\[(.*)\]$/, '$1');
-  const port = Number(url.port || (url.protocol === 'https:' ? 443 : 80));
-  return connected(connect({ host, port, noDelay: true }), timeoutMs, signal);
+  const options = { ...hostAndPort(url), noDelay: true };
+  if (proxyFor(url) === undefined) return connected(connect(options), timeoutMs, signal);
+  const { routeTo } = await import('../../proxy/route.ts');
+  const route = await routeTo(url);
+  if (route.proxy === undefined)
+    return connected(connect({ ...options, lookup: route.lookup }), timeoutMs, signal);
+  const { openTunnel } = await import('../../proxy/agent.ts');
+  return openTunnel(route, signal, timeoutMs);
 }
 
 async function connected(

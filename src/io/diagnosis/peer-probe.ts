@@ -23,7 +23,7 @@ import { ProxyError } from '../../proxy/proxy-error.ts';
 
 export type ProbeFailure =
   | KnockFailure
-  /** Neither the proxy in HTTP_PROXY or HTTPS_PROXY nor a direct connection led to the node. */
+  /** The proxy in HTTP_PROXY or HTTPS_PROXY did not lead to the node. */
   | 'proxy'
   /** A node responded, but the handshake failed. */
   | 'key'

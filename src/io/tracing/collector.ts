@@ -2,9 +2,9 @@
 import { readFileSync } from 'node:fs';
 import type { SecureContextOptions } from 'node:tls';
 import { OTLPTraceExporter } from '@opentelemetry/exporter-trace-otlp-http';
-import { agentFor, mayBeFromProxy } from '../../proxy/agent.ts';
-import type { Route } from '../../proxy/connect.ts';
-import { ProxyError } from '../../proxy/proxy-error.ts';
+import { agentFor } from '../../proxy/agent.ts';
+import { ProxyError, withProxyBlamed } from '../../proxy/proxy-error.ts';
+import { mayBeFromProxy, routeTo, type Route } from '../../proxy/route.ts';
 import { VERSION } from '../../version.ts';
 import type { TraceSettings } from './settings.ts';
 import type { Span } from './spans.ts';
@@ -42,10 +42,16 @@ export class Collector {
 
   /** Resolves with undefined once the collector has accepted the spans. */
   async send(spans: readonly Span[]): Promise<SendFailure | undefined> {
-    const options = { canForward: true, tls: tlsFiles(), signal: this.#closed.signal };
-    const routed = await agentFor(this.#url, options).catch((error: Error) => error);
-    if (routed instanceof Error) return failureOf(routed);
-    const { agent, route, via } = routed;
+    const route = await routeTo(this.#url);
+    return this.#export(spans, route).then(
+      (error) => error && failureOf(withProxyBlamed(route, error), route),
+      (error: Error) => failureOf(error, route),
+    );
+  }
+
+  /** @throws ProxyError if the proxy's setting is unusable */
+  async #export(spans: readonly Span[], route: Route): Promise<Error | undefined> {
+    const agent = agentFor(route, { ...tlsFiles(), signal: this.#closed.signal });
     // An exporter keeps its first agent, but the route is chosen for each batch.
     const exporter = agent
       ? new OTLPTraceExporter({ url: this.#url.href, httpAgentOptions: () => agent })
@@ -53,7 +59,7 @@ export class Collector {
     return new Promise((resolve) =>
       exporter.export(
         spans.map((span) => this.#convert(span)),
-        ({ error }) => resolve(error && failureOf(error, route, via)),
+        ({ error }) => resolve(error),
       ),
     );
   }
@@ -119,12 +125,9 @@ function tlsFiles(): SecureContextOptions {
   return { ca: read('CERTIFICATE'), cert: read('CLIENT_CERTIFICATE'), key: read('CLIENT_KEY') };
 }
 
-function failureOf(
-  error: Error & { readonly code?: unknown },
-  route: Route = 'direct',
-  via = '',
-): SendFailure {
+function failureOf(error: Error & { readonly code?: unknown }, route: Route): SendFailure {
   const { code } = error;
+  const { via } = route;
   if (error instanceof ProxyError) return { reason: error.message, isFinal: false };
   if (typeof code === 'number')
     return { reason: `HTTP ${code}${via}`, isFinal: !mayBeFromProxy(route, code) };

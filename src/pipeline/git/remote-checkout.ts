@@ -93,7 +93,7 @@ export async function remoteGit(
     throw new GitFailure(
       'a node with --module-user does not read repositories on its own host; use an HTTP or SSH URL',
     );
-  const route = await gitRouteTo(request.url, signal);
+  const route = await gitRouteTo(request.url);
   const env = { ...environmentOf(request, directory, changes), ...route.env };
   return async (...args) => {
     let stderr = '';
@@ -113,7 +113,7 @@ export async function remoteGit(
  */
 export async function redirectOf(server: Server, directory: string): Promise<string | undefined> {
   const { url, signal } = server;
-  const route = await gitRouteTo(url, signal);
+  const route = await gitRouteTo(url);
   const tracing = { GIT_TRACE_CURL: '1', GIT_TRACE_CURL_NO_DATA: '1' };
   const env = { ...environmentOf(server, directory, {}), ...route.env, ...tracing };
   let trace = '';

@@ -18,7 +18,7 @@ const reasons: readonly (readonly [RegExp, string])[] = [
   [/^(?:HPE_|EPROTOCOL$)/, 'the receiver speaks another protocol; check the scheme and the port'],
 ];
 
-/** @param via Names the proxy, if the connection passed through one. */
+/** @param via The `via` of the connection's route. */
 export function connectionFailure(error: unknown, via = ''): SendFailure {
   if (error instanceof ProxyError) return { type: 'retry', error: error.message };
   const { code } = (error ?? {}) as { readonly code?: unknown };

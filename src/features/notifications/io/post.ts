@@ -6,10 +6,11 @@ import http, { type IncomingMessage } from 'node:http';
 import https from 'node:https';
 import type { Credentials } from '../../../pipeline/text/notify-address.ts';
 import type { SendFailure, SendResult } from '../../../ports/notifier.ts';
-import type { Route } from '../../../proxy/connect.ts';
+import { agentFor } from '../../../proxy/agent.ts';
+import { NO_PROXY_ADVICE, withProxyBlamed } from '../../../proxy/proxy-error.ts';
+import { mayBeFromProxy, routeTo, type Route } from '../../../proxy/route.ts';
 import { VERSION } from '../../../version.ts';
 import { connectionFailure } from './connection-failure.ts';
-import { agentFor, mayBeFromProxy } from '../../../proxy/agent.ts';
 
 /** Client errors that may pass: Request Timeout, Too Early and Too Many Requests. */
 const TEMPORARY_STATUSES: ReadonlySet<number> = new Set([408, 425, 429]);
@@ -47,21 +48,25 @@ async function request(url: URL, message: Message, signal: AbortSignal): Promise
   const sent = await exchange(url, message, signal);
   if ('error' in sent) return sent;
   sent.reply.destroy();
-  return resultOf(sent.reply, sent.route, sent.via);
+  return resultOf(sent.reply, sent.route);
 }
 
-/** Sends one request by any route. The caller must read or destroy the reply. */
+/**
+ * Sends one request. The caller must read or destroy the reply.
+ * @throws ProxyError if the proxy's setting is unusable
+ */
 export async function exchange(
   url: URL,
   { method, headers: given, body }: Message,
   signal: AbortSignal,
-): Promise<SendFailure | { reply: IncomingMessage; route: Route; via: string }> {
+): Promise<SendFailure | { reply: IncomingMessage; route: Route }> {
   const headers = { 'user-agent': `skein/${VERSION}`, ...given };
-  const { agent, route, via } = await agentFor(url, { canForward: true, signal });
+  const route = await routeTo(url);
+  const agent = agentFor(route, { signal });
   return new Promise((resolve) => {
     (url.protocol === 'https:' ? https : http)
-      .request(url, { method, headers, signal, agent }, (reply) => resolve({ reply, route, via }))
-      .on('error', (error) => resolve(connectionFailure(error, via)))
+      .request(url, { method, headers, signal, agent }, (reply) => resolve({ reply, route }))
+      .on('error', (error) => resolve(connectionFailure(withProxyBlamed(route, error), route.via)))
       .end(body);
   });
 }
@@ -73,17 +78,13 @@ function authorization({ user, password }: Credentials): string {
     : `Basic ${Buffer.from(`${user}:${password}`).toString('base64')}`;
 }
 
-function resultOf(
-  { statusCode: status = 0, headers }: IncomingMessage,
-  route: Route,
-  via: string,
-): SendResult {
+function resultOf({ statusCode: status = 0, headers }: IncomingMessage, route: Route): SendResult {
   if (status >= 200 && status < 300) return { type: 'delivered' };
   const isUnsure = mayBeFromProxy(route, status);
   const answer = `${status} ${http.STATUS_CODES[status] ?? ''}`.trim();
   const error = isUnsure
-    ? `the request${via} failed with ${answer}`
-    : `the receiver answered ${answer}${via}`;
+    ? `the request${route.via} failed with ${answer}; ${NO_PROXY_ADVICE}`
+    : `the receiver answered ${answer}${route.via}`;
   if (status < 500 && !TEMPORARY_STATUSES.has(status) && !isUnsure)
     return { type: 'refused', error: `${error}; ${advice(status)}` };
   const afterMs = retryAfterMs(headers['retry-after'] ?? '');

@@ -8,7 +8,10 @@ import { createServer, type IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { WebSocket, WebSocketServer } from 'ws';
 import { CIPHER_CHUNK_BYTES, DIAL_TIMEOUT_MS, WEBSOCKET_CLOSE_MS } from '../limits.ts';
-import { agentFor } from '../../../proxy/agent.ts';
+import { agentFor, openTunnel } from '../../../proxy/agent.ts';
+import { withProxyBlamed } from '../../../proxy/proxy-error.ts';
+import { routeTo } from '../../../proxy/route.ts';
+import { isSecure } from '../../../proxy/settings.ts';
 
 export { webSockets } from '@libp2p/websockets';
 export type { WebSocket };
@@ -17,7 +20,7 @@ export type { WebSocket };
 const OPTIONS = { maxPayload: CIPHER_CHUNK_BYTES, perMessageDeflate: false };
 /** libp2p aborts a connection with this close code, which the protocol does not allow to be sent. */
 const ABNORMAL_CLOSURE = 1006;
-/** The search for a route ends before the dial does, so that the dial's error names the proxy. */
+/** The wait for a proxy ends before the dial does, so that the dial's error names the proxy. */
 const ROUTE_MS = DIAL_TIMEOUT_MS - 200;
 
 /**
@@ -26,8 +29,15 @@ const ROUTE_MS = DIAL_TIMEOUT_MS - 200;
  */
 export async function openWebSocket(url: string, signal?: AbortSignal): Promise<WebSocket> {
   signal?.throwIfAborted();
-  const { agent } = await agentFor(new URL(url), { timeoutMs: ROUTE_MS, signal });
-  const socket = guarded(new WebSocket(url, { ...OPTIONS, agent }));
+  const startedAt = performance.now();
+  const route = await routeTo(new URL(url));
+  const timeout = Math.max(1, Math.round(ROUTE_MS - (performance.now() - startedAt)));
+  const needsTunnel = route.proxy !== undefined && !isSecure(route.target);
+  const tunnel = needsTunnel ? await openTunnel(route, signal, timeout) : undefined;
+  const connection = tunnel
+    ? { createConnection: () => tunnel }
+    : { agent: agentFor(route, route.proxy && { timeout }) };
+  const socket = guarded(new WebSocket(url, { ...OPTIONS, ...connection }));
   socket.once('unexpected-response', (_request: unknown, { statusCode: status }: IncomingMessage) =>
     socket.emit('error', Object.assign(new Error(`HTTP status ${status}`), { status })),
   );
@@ -41,7 +51,7 @@ export async function openWebSocket(url: string, signal?: AbortSignal): Promise<
     return socket;
   } catch (error) {
     socket.terminate();
-    throw error;
+    throw withProxyBlamed(route, error);
   }
 }
 

@@ -9,8 +9,12 @@ declare module 'ws' {
     readonly perMessageDeflate: boolean;
   }
 
+  type Connection =
+    | { readonly agent: Agent | undefined }
+    | { readonly createConnection: () => Duplex };
+
   export class WebSocket extends EventEmitter {
-    constructor(url: string, options: Options & { readonly agent: Agent | undefined });
+    constructor(url: string, options: Options & Connection);
     binaryType: string;
     close(code?: number): void;
     terminate(): void;

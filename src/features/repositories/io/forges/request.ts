@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { STATUS_CODES, type IncomingHttpHeaders, type IncomingMessage } from 'node:http';
 import { tryOr } from '../../../../errors.ts';
 import type { SendFailure } from '../../../../ports/notifier.ts';
-import { mayBeFromProxy } from '../../../../proxy/agent.ts';
+import { mayBeFromProxy } from '../../../../proxy/route.ts';
 import type { Forge } from '../../../../records/automation/repository.ts';
 import type { Json } from '../../../../records/json.ts';
 import { connectionFailure } from '../../../notifications/io/connection-failure.ts';
@@ -78,7 +78,7 @@ export async function request(
     if (pauseMs > 0 && status < 500) return { ...reply, failure: rateLimit(pauseMs) };
     const from = mayBeFromProxy(sent.route, status) ? 'the forge or the proxy' : 'the forge';
     const answer = `${status} ${STATUS_CODES[status] ?? ''}`.trim();
-    const error = `${from} answered ${answer}${sent.via}${said && ` (${said})`}${advice(status)}`;
+    const error = `${from} answered ${answer}${sent.route.via}${said && ` (${said})`}${advice(status)}`;
     // Anything but a fault of the request itself can be repaired, as with a new token.
     const type = status === 400 || status === 422 ? 'refused' : 'retry';
     return { ...reply, failure: { type, error, ...(pauseMs > 0 && { afterMs: pauseMs }) } };
