@@ -1,4 +1,8 @@
-/** The error of a run that failed or was cancelled. Its `cause` is the error that the task threw. */
+/**
+ * The error of a run that failed or was cancelled. Its `cause` is the error that the task threw,
+ * without connections and nested objects named `request`, `response`, `config`, `options` or
+ * `headers`, which can hold credentials.
+ */
 export class TaskError extends Error {
   override name = 'TaskError';
   /** The ID of the run. */

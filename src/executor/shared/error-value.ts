@@ -3,6 +3,7 @@
  * error. An error becomes `{ name, message, stack, cause?, errors?, fields? }`, and anything else
  * `{ thrown }`. All text stays readable, because the node must find the secrets in it.
  */
+import { EventEmitter } from 'node:events';
 import { types } from 'node:util';
 import { tryOr } from '../../errors.ts';
 import { isRecord, type Json } from '../../records/json.ts';
@@ -20,6 +21,8 @@ const MEMBER_LENGTH = 24;
 const OMITTED = '…';
 
 const STANDARD_KEYS = new Set(['name', 'message', 'stack', 'cause']);
+/** HTTP clients attach the exchange under these names. Its headers hold credentials. */
+const EXCHANGE_KEY = /^[$_]?(?:req(?:uest)?|res(?:ponse)?|config|options|\w*headers)$/i;
 const BUILT_IN_CLASSES = [EvalError, RangeError, ReferenceError, SyntaxError, TypeError, URIError];
 
 /** Unlike `instanceof`, this also recognises the errors of another realm. */
@@ -28,7 +31,8 @@ export function isError(value: unknown): value is Error {
 }
 
 /**
- * Never throws. A field that JSON cannot hold becomes text.
+ * Never throws. A field that JSON cannot hold becomes text. Requests, responses and connections are
+ * left out, because every viewer can read the value.
  * @param cleanStack Rewrites each stack trace.
  */
 export function encodeError(thrown: unknown, cleanStack = (stack: string) => stack): Json {
@@ -49,6 +53,12 @@ export function decodeError(encoded: unknown): unknown {
   if (typeof stack === 'string') error.stack = stack;
   if (isRecord(fields)) Object.defineProperties(error, Object.getOwnPropertyDescriptors(fields));
   return error;
+}
+
+/** A list of `options` is data, as in the issues of a validation error. */
+function isExchange(key: string, value: unknown): boolean {
+  if (typeof value !== 'object' || value === null || !EXCHANGE_KEY.test(key)) return false;
+  return key !== 'options' || !Array.isArray(value);
 }
 
 class Encoder {
@@ -80,6 +90,7 @@ class Encoder {
 
   #object(value: object): Json {
     if (isError(value)) return this.#error(value);
+    if (value instanceof EventEmitter) return OMITTED;
     // A secret could not be masked in a list of bytes.
     if (ArrayBuffer.isView(value)) return `[${value.byteLength} bytes]`;
     if (value instanceof Date || value instanceof URL) return this.#value(value.toJSON());
@@ -106,7 +117,7 @@ class Encoder {
   #fields(owner: object, keys: readonly string[]): Json {
     const fields = keys
       .map((key) => ({ key, value: tryOr((): unknown => Reflect.get(owner, key), OMITTED) }))
-      .filter(({ value }) => value !== undefined)
+      .filter(({ key, value }) => value !== undefined && !isExchange(key, value))
       .sort((a, b) => Number(typeof a.value === 'object') - Number(typeof b.value === 'object'));
     return Object.fromEntries(
       this.#members(fields, ({ key, value }) => [this.#text(key), this.#value(value)] as const),

@@ -2,8 +2,8 @@
  * Formats a thrown value: briefly for a module's error, and in full for its log. These functions
  * never throw. Their `folder` is the directory of the user's code, which is stripped from file names.
  */
-import { inspect } from 'node:util';
 import { tryOr } from '../../errors.ts';
+import { errorReport, valueReport } from './error-report.ts';
 import { isError } from './error-value.ts';
 import { ERROR_MESSAGE_BYTES_MAX } from './limits.ts';
 import { clipText } from './tail.ts';
@@ -13,15 +13,11 @@ const CAUSES_MAX = 4;
 /** This leaves room for a prefix, such as "uncaught error". */
 const SUMMARY_BYTES_MAX = ERROR_MESSAGE_BYTES_MAX - 64;
 const FRAMES_BYTES_MAX = SUMMARY_BYTES_MAX / 2;
-/** Node.js prints an uncaught error to this depth. */
-const REPORT_DEPTH = 5;
 const UNPRINTABLE = 'threw a value that cannot be converted to text';
 /** Stack frames in this directory are Skein's own: the executor's sources, or the flat `dist`. */
 const OWN_FOLDER = new URL(import.meta.url.endsWith('.ts') ? '..' : '.', import.meta.url).href;
 const NODE_FRAME = /[ (]node:/;
 const FRAME = /^\s+(at|->) /;
-/** The content of a Buffer, an ArrayBuffer or a Uint8Array, as `inspect` prints it. */
-const PRINTED_BYTES = /(<Buffer |\[Uint8Contents\]: <|Uint8Array\(\d+\) \[)[\da-f,\s]+/g;
 
 /** Returns the error, its causes and a few stack frames, which include the user's own line. */
 export function thrownMessage(thrown: unknown, folder = ''): string {
@@ -36,12 +32,9 @@ export function thrownMessage(thrown: unknown, folder = ''): string {
   }, UNPRINTABLE);
 }
 
-/** Returns what Node.js would print for the error, with its causes and fields. */
-export function thrownReport(thrown: unknown, hasSecrets: boolean, folder = ''): string {
-  // A secret cannot be masked once it is cut off, or printed as numbers.
-  const options = { depth: REPORT_DEPTH, ...(hasSecrets && { maxStringLength: null }) };
-  const text = tryOr(() => userStack(inspect(thrown, options), folder), UNPRINTABLE);
-  return hasSecrets ? text.replaceAll(PRINTED_BYTES, '$1***') : text;
+/** Returns the error with its causes and short scalar fields. */
+export function thrownReport(thrown: unknown, folder = ''): string {
+  return tryOr(() => userStack(errorReport(thrown), folder), UNPRINTABLE);
 }
 
 /** Removes Skein's own frames and directory from the stack traces in a text. */
@@ -74,10 +67,7 @@ function withCauses(thrown: Error): unknown[] {
 }
 
 function reasonOf(error: unknown): string {
-  if (!isError(error)) {
-    const text = inspect(error, { depth: 1, maxStringLength: 500, maxArrayLength: 10 });
-    return text.replaceAll(PRINTED_BYTES, '$1…');
-  }
+  if (!isError(error)) return valueReport(error);
   const reason = error.message || (error as NodeJS.ErrnoException).code;
   return reason === undefined ? error.name : `${error.name}: ${reason}`;
 }

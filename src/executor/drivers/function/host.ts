@@ -153,8 +153,6 @@ let output: Buffer[] = [];
 let outputBytes = 0;
 const sleeper = new Int32Array(new SharedArrayBuffer(4));
 let current: Call | undefined;
-/** All calls of a process have the same secrets. Until the first one arrives, it may have some. */
-let hasSecrets = true;
 /** Whether an uncaught exception or a lost working directory has left the state of this process in doubt. */
 let isSpent = false;
 /** Whether user code has received a stop signal, or could unnoticed. Later calls may remember it. */
@@ -338,7 +336,7 @@ function end(
 
 /** Ends the current call with an error that it has thrown, or with `fatal`, has not caught. */
 function fail(error: unknown, kind: 'end' | 'fatal'): void {
-  capture(`${thrownReport(error, hasSecrets, codeFolder)}\n`);
+  capture(`${thrownReport(error, codeFolder)}\n`);
   const prefix = kind === 'fatal' ? 'uncaught error: ' : '';
   const values = current?.reportsError
     ? { [ERROR_OUTPUT]: encodeError(error, (stack) => userStack(stack, codeFolder)) }
@@ -371,12 +369,11 @@ async function execute(id: number, head: CallHead, plain: Plain): Promise<void> 
   const startedAt = performance.now();
   const call: Call = { id, context, startedAt, origin, warnings: [], reportsError: false };
   current = call;
-  hasSecrets = (head.secrets?.length ?? 0) > 0;
   for (const { warning, report } of unreported.splice(0)) warn(call, warning, report);
   if (exports === undefined) {
     const problem = await (loading ??= loadFor(id, head, plain));
     if (problem !== '') {
-      capture(`${thrownReport(loadError, hasSecrets, codeFolder)}\n`);
+      capture(`${thrownReport(loadError, codeFolder)}\n`);
       end('MODULE_SPAWN', `${head.sourceName} could not be loaded: ${problem}`);
       return;
     }
@@ -528,7 +525,7 @@ function onUnhandled(error: unknown, kind: UnhandledKind): void {
   if ((current?.warnings ?? unreported).length >= UNHANDLED_MAX) return;
   const summary = thrownMessage(error, codeFolder).replaceAll(/\n\s*/g, ' ');
   const warning = unhandledWarning(summary, current?.origin);
-  const report = unhandledWarning(thrownReport(error, hasSecrets, codeFolder), current?.origin);
+  const report = unhandledWarning(thrownReport(error, codeFolder), current?.origin);
   if (current === undefined) unreported.push({ warning, report });
   else warn(current, warning, report);
   const isOwn = current !== undefined && callOrigins.getStore() === current.origin;

@@ -174,7 +174,7 @@ class RegisteredCall implements ModuleContext {
   }
 
   #threw(error: unknown): void {
-    this.log(clipText(thrownReport(error, this.#task.mask !== undefined), REPORT_BYTES_MAX));
+    this.log(clipText(thrownReport(error), REPORT_BYTES_MAX));
     this.#end('MODULE_THREW', thrownMessage(error));
   }
 

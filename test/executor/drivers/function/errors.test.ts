@@ -25,6 +25,8 @@ const STEPS = `
   export function task() { throw new TypeError('as ' + secret, { cause: Object.assign(new Error('inner'), { status: 404, sent: { [secret]: secret }, body: Buffer.from(secret) }) }); }
   task[Symbol.for('skein.reportsError')] = true;
   export const long = () => void Promise.reject(new Error(secret.repeat(200)));
+  export function request() { const config = { headers: { Authorization: 'Bearer short-lived' } }; throw new AggregateError([Object.assign(new Error('refused', { cause: { errno: -111, config } }), { name: 'HttpError', status: 502, config, response: { config }, page: 'long-page'.repeat(99) })], 'all failed'); }
+  request[Symbol.for('skein.reportsError')] = true;
   export const leaky = () => { save(); return secret; };
 `;
 
@@ -48,6 +50,21 @@ test('errors of functions in a warm process', async (t) => {
     assert.doesNotMatch(error.stack!, /node:|host/);
     assert.match(outcome.tail, /status: 404/);
     assert.doesNotMatch(JSON.stringify(outcome), /s3cr3t|73 33 63|115, ?51/);
+  });
+
+  await t.test('an error shows its members, causes and scalars, but no request', async () => {
+    const outcome = await call('request');
+    assert.match(
+      outcome.tail,
+      /^AggregateError: all failed\n.*HttpError: refused\n +at .*status: 502.*errno: -111/s,
+    );
+    assert.doesNotMatch(outcome.tail, /long-page/);
+    const { errors } = decodeError(plainValue(outcome.values[ERROR_OUTPUT])) as AggregateError;
+    assert.partialDeepStrictEqual({ ...errors[0] }, { status: 502 });
+    assert.doesNotMatch(
+      JSON.stringify([outcome, plainValue(outcome.values[ERROR_OUTPUT])]),
+      /lived/,
+    );
   });
 
   await t.test('a rejection after the return is a warning, and keeps the process', async () => {
