@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { isAbsolute, join } from 'node:path';
 import { asUser } from '../process/module-spawner.ts';
 import type { ModuleUser } from '../shared/confinement.ts';
-import { baseEnvironment } from '../shared/environment.ts';
+import { baseEnvironment, environmentOfUser } from '../shared/environment.ts';
 import { invocationOf, programFileNames, searchDirectories } from '../shared/search-path.ts';
 import { failureText, runProgram } from '../../process/run-program.ts';
 import { probeError, type OnProbeError } from './probe-error.ts';
@@ -199,7 +199,7 @@ export async function probeOutput(
     argv: asUser(user, [start.file, ...start.args]),
     windowsVerbatimArguments: start.windowsVerbatimArguments,
     cwd: user === undefined ? tmpdir() : '/',
-    env: { ...baseEnvironment(process.env), ...(user && { HOME: user.home }), LC_ALL: 'C' },
+    env: { ...environmentOfUser(baseEnvironment(process.env), user), LC_ALL: 'C' },
     stdoutLengthMax: ANSWER_BYTES_MAX,
     timeoutMs,
   });

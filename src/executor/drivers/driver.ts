@@ -65,8 +65,8 @@ export interface Runner<Action extends ModuleAction = ModuleAction> {
 /** One execution for a runner to start. The runner either calls `startJob`, or calls `end` later. */
 export interface Task<Action extends ModuleAction = ModuleAction> {
   readonly execution: Execution;
-  /** The mask for the execution's secrets, which a runner applies to any log that it keeps itself. */
-  readonly mask: SecretMask | undefined;
+  /** Returns the mask that a runner applies to any log that it keeps itself. */
+  readonly mask: () => SecretMask | undefined;
   readonly action: Action;
   /** The `env` of the pipeline and the module, with expressions evaluated. */
   readonly env: Readonly<Record<string, string>>;

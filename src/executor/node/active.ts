@@ -18,7 +18,7 @@ export interface ActiveExecution {
   readonly execution: Execution;
   /** The outputs with their expressions evaluated, once the execution has begun. */
   outputs?: readonly ResolvedOutput[];
-  readonly mask: SecretMask | undefined;
+  readonly mask: () => SecretMask | undefined;
   readonly done: (outcome: Outcome) => void;
   /**
    * A note for the user about the values or files that the module reads, such as a dependency's

@@ -30,8 +30,7 @@ import { stopMessage } from '../drivers/job.ts';
 import { EXECUTIONS_MAX } from '../shared/limits.ts';
 import type { CancelMode } from '../shared/messages.ts';
 import { overriddenRemark, withGpus } from '../shared/gpus.ts';
-import { maskOf } from '../shared/secret-mask.ts';
-import { hideSecrets } from './hide-secrets.ts';
+import { hideSecrets, lazyMaskOf } from './hide-secrets.ts';
 import { LINKED_BYTES_MIN, mayLinkInputs } from '../shared/linked-inputs.ts';
 import { withRemark } from './outcome.ts';
 import { SupervisedExecutions } from './supervised.ts';
@@ -122,7 +121,7 @@ class NodeExecutor implements ProcessExecutor {
     exited?: (waiting?: WaitingResult) => void,
   ): void {
     const execution = withNodeSecrets(given, this.#init.confinement?.user);
-    const mask = maskOf(execution.secrets);
+    const mask = lazyMaskOf(execution);
     const active: ActiveExecution = {
       id: this.#nextId++,
       execution,
@@ -131,7 +130,9 @@ class NodeExecutor implements ProcessExecutor {
         const whole = withRemark(outcome, active.remark);
         // The engine may have died, in which case the node must stop advertising it.
         if (outcome.error?.code === 'NODE_EXHAUSTED') forgetEngine();
-        const hidden = mask === undefined ? whole : hideSecrets(whole, mask);
+        const hasText = whole.error !== null || whole.remark !== undefined;
+        const needed = hasText || execution.secrets !== undefined ? mask() : undefined;
+        const hidden = needed === undefined ? whole : hideSecrets(whole, needed);
         const isResultRefused = whole.ok && !hidden.ok && isTaskModule(execution.spec);
         done(isResultRefused ? { ...hidden, isFinal: true } : hidden);
       },
@@ -269,8 +270,9 @@ class NodeExecutor implements ProcessExecutor {
   }
 
   progress(fence: Fence): Progress | undefined {
-    const { handle, mask } = this.#active.get(fence) ?? {};
-    const progress = handle?.progress();
+    const active = this.#active.get(fence);
+    const progress = active?.handle?.progress();
+    const mask = progress && active?.mask();
     return progress && mask ? { ...progress, message: mask.message(progress.message) } : progress;
   }
 

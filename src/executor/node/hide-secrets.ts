@@ -1,10 +1,21 @@
 /** Keeps secrets out of an outcome, which is stored in the replicated log and shown to viewers. */
 import type { Json, Outcome } from '../../core/cell/spec/types.ts';
-import type { SecretMask } from '../shared/secret-mask.ts';
+import type { Execution } from '../../ports/executor.ts';
+import { credentialsIn } from '../shared/node-credentials.ts';
+import { maskOf, type SecretMask } from '../shared/secret-mask.ts';
 import { ERROR_OUTPUT } from '../shared/error-value.ts';
 import { heldValue, plainValue } from '../../core/lib/values/output-values.ts';
 import type { OutputValue } from '../../core/lib/values/opaque-json.ts';
 import { secretInValue } from '../shared/secret-in-value.ts';
+
+/**
+ * Returns a function that provides the mask for an execution's secrets and the node's credentials.
+ * Reading the environment takes longer than a short call, and most calls have nothing to mask.
+ */
+export function lazyMaskOf({ secrets }: Execution): () => SecretMask | undefined {
+  let made: { readonly mask: SecretMask | undefined } | undefined;
+  return () => (made ??= { mask: maskOf(secrets, credentialsIn(process.env)) }).mask;
+}
 
 /**
  * Masks an outcome's messages, and removes the output values that contain a secret. That fails a

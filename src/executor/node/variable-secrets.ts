@@ -8,7 +8,8 @@ import { baseEnvironment, environmentOfUser } from '../shared/environment.ts';
 export function withNodeSecrets(execution: Execution, user?: ModuleUser): Execution {
   const { spec, secrets = [] } = execution;
   if (spec.variableSecrets === undefined) return execution;
-  const own = new Map(Object.entries(environmentOfUser(baseEnvironment(process.env), user)));
+  const base = baseEnvironment(process.env);
+  const own = new Map(Object.entries(environmentOfUser(base, user, spec.variableSecrets)));
   const added = spec.variableSecrets
     .filter((name) => !secrets.some((secret) => secret.name === name))
     .map((name) => ({ name, value: own.get(name) ?? '' }))

@@ -6,6 +6,7 @@ import type { Json } from '../../core/cell/spec/types.ts';
 import { repositoryVariables } from '../../core/lib/git-variables.ts';
 import type { TriggerFacts } from '../../ports/conditions.ts';
 import { MARKER_VARIABLE } from './messages.ts';
+import { isCredential } from './node-credentials.ts';
 import type { ModuleUser } from './confinement.ts';
 import type { ItemFile } from '../../core/lib/paths/item-file.ts';
 import type { Execution } from '../../ports/executor.ts';
@@ -46,13 +47,20 @@ export function baseEnvironment(
 const NODE_USER_VARIABLE =
   /^(?:XDG_[A-Z]+_HOME|XDG_RUNTIME_DIR|XDG_SESSION_\w+|(?:CREDENTIALS|STATE|RUNTIME|CACHE|LOGS|CONFIGURATION)_DIRECTORY|SSH_\w+|SUDO_\w+|LISTEN_(?:FDS|FDNAMES|PID)|DBUS_SESSION_BUS_ADDRESS|GNUPGHOME|KRB5CCNAME|XAUTHORITY|NODE_COMPILE_CACHE|MAIL|(?:OLD)?PWD)$/;
 
-/** Adapts the result of `baseEnvironment` to the module user, if there is one. */
+/**
+ * Adapts the result of `baseEnvironment` to the module user, if there is one.
+ * @param secretNames The node's credentials that the user may have.
+ */
 export function environmentOfUser(
   base: Readonly<Record<string, string>>,
   user: ModuleUser | undefined,
+  secretNames: readonly string[] = [],
 ): Readonly<Record<string, string>> {
   if (user === undefined) return base;
-  const kept = Object.entries(base).filter(([name]) => !NODE_USER_VARIABLE.test(name));
+  const kept = Object.entries(base).filter(
+    ([name, value]) =>
+      !NODE_USER_VARIABLE.test(name) && (!isCredential(name, value) || secretNames.includes(name)),
+  );
   return { ...Object.fromEntries(kept), HOME: user.home, USER: user.name, LOGNAME: user.name };
 }
 

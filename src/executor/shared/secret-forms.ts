@@ -5,6 +5,9 @@ import { tryOr } from '../../errors.ts';
 /** Shorter lines and encodings of a secret are not masked, because they occur everywhere. */
 const PART_BYTES_MIN = 6;
 
+/** A shorter host name may be an ordinary word, such as `billing`. */
+const HOST_LENGTH_MIN = 12;
+
 /** The characters that shells add when they quote a value. */
 export const QUOTING = /['"\\$]+/g;
 
@@ -116,6 +119,14 @@ function urlClassForms(text: string): string[] {
   });
   // A path loses its `..` segments, so what remains may be short.
   return [...new Set(forms)].filter(isLong);
+}
+
+/** Returns a long value as the `URL` class writes it as a host name, if that is another text. */
+export function hostForms(value: string): string[] {
+  const text = value.toWellFormed();
+  if (text.length < HOST_LENGTH_MIN || !isHostName('http://', text)) return [];
+  const { hostname } = new URL(`http://${text}`);
+  return hostname.length < HOST_LENGTH_MIN || text.includes(hostname) ? [] : [hostname];
 }
 
 /**

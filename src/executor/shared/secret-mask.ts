@@ -3,7 +3,7 @@
  * which one character is one byte, so output need not be valid UTF-8.
  */
 import type { SecretValue } from '../../ports/executor.ts';
-import { base64Forms, QUOTING, textForms, unquotedForms } from './secret-forms.ts';
+import { base64Forms, hostForms, QUOTING, textForms, unquotedForms } from './secret-forms.ts';
 import { search, union, without, type Found, type Range } from './text-search.ts';
 
 const MASK = '***';
@@ -29,6 +29,7 @@ const ESCAPE_SEQUENCE = new RegExp(
 );
 /** A secret is found with this many bytes of quoting or colour codes for each of its own. */
 const IGNORED_BYTES_PER_BYTE_MAX = 64;
+const HOST_BYTES_MAX = 253;
 
 /** Masks one stream of output, in which a secret may be split between chunks. */
 export interface MaskedStream {
@@ -38,36 +39,53 @@ export interface MaskedStream {
   end(): Uint8Array;
 }
 
+/** Most executions have no secrets, and share the mask of the node's credentials. */
+let shared: { readonly key: string; readonly mask: SecretMask } | undefined;
+
 /** Returns undefined if there is nothing to mask. */
-export function maskOf(secrets: readonly SecretValue[] = []): SecretMask | undefined {
-  return secrets.length === 0 ? undefined : new SecretMask(secrets);
+export function maskOf(
+  secrets: readonly SecretValue[] = [],
+  credentials: readonly SecretValue[] = [],
+): SecretMask | undefined {
+  if (secrets.length > 0) return new SecretMask(secrets, credentials);
+  if (credentials.length === 0) return undefined;
+  const key = JSON.stringify(credentials);
+  if (shared?.key !== key) shared = { key, mask: new SecretMask([], credentials) };
+  return shared.mask;
 }
 
 export class SecretMask {
   readonly #secrets: readonly SecretValue[];
   readonly #plain: readonly string[];
+  readonly #hosts: readonly string[];
   readonly #base64: readonly string[];
   readonly #unquoted: readonly string[];
   /** The length of the longest text that can be a secret. */
   readonly #spanMax: number;
   #fragments: Set<string> | undefined;
 
-  constructor(secrets: readonly SecretValue[]) {
+  /** @param credentials The node's own, which are masked, but which `nameIn` does not report. */
+  constructor(secrets: readonly SecretValue[], credentials: readonly SecretValue[] = []) {
+    const values = [...new Set([...secrets, ...credentials].map(({ value }) => value))];
     this.#secrets = secrets;
-    this.#plain = [...new Set(secrets.flatMap(({ value }) => textForms(value)))].map(toBytes);
-    this.#base64 = [...new Set(secrets.flatMap(({ value }) => base64Forms(value)))];
-    this.#unquoted = [...new Set(secrets.flatMap(({ value }) => unquotedForms(value)))].map(
-      toBytes,
-    );
-    const longest = Math.max(0, ...secrets.map(({ value }) => Buffer.byteLength(value)));
+    this.#hosts = values.flatMap(hostForms);
+    this.#plain = [...new Set([...values.flatMap(textForms), ...this.#hosts])].map(toBytes);
+    this.#base64 = [...new Set(values.flatMap(base64Forms))];
+    this.#unquoted = [...new Set(values.flatMap(unquotedForms))].map(toBytes);
+    const longest = Math.max(0, ...values.map((value) => Buffer.byteLength(value)));
     this.#spanMax = longest * (1 + IGNORED_BYTES_PER_BYTE_MAX);
   }
 
   /** Returns the name of a secret that the text contains in any form, or undefined. */
   nameIn(text: string): string | undefined {
+    if (this.#secrets.length === 0) return undefined;
     const bytes = toBytes(text);
-    const isIn = (mask: SecretMask): boolean => mask.#find(bytes, '').ranges.length > 0;
-    if (!isIn(this)) return undefined;
+    if (this.#find(bytes, '').ranges.length === 0) return undefined;
+    // Outside a host name, that form may be a word, as `administrator` is for `Administrator`.
+    const isIn = (mask: SecretMask): boolean =>
+      mask
+        .#find(bytes, '')
+        .ranges.some((at) => !mask.#hosts.includes(bytes.slice(...at)) || isInHost(bytes, at));
     return this.#secrets.find((secret) => isIn(new SecretMask([secret])))?.name;
   }
 
@@ -137,6 +155,13 @@ export class SecretMask {
     const isTooLong = text.length - found.openFrom > this.#spanMax;
     return isTooLong ? { ...found, openFrom: search(text, this.#plain).openFrom } : found;
   }
+}
+
+/** Whether a part of a text follows the start of a URL's host, or lies in a name with dots. */
+function isInHost(text: string, [start, end]: Range): boolean {
+  const before = text.slice(Math.max(0, start - HOST_BYTES_MAX), start);
+  const rest = text.slice(start, end + HOST_BYTES_MAX);
+  return /(?:\/\/|@)[\w.-]*$/.test(before) || /^[\w-]+\.[a-z]/.test(rest);
 }
 
 function toBytes(text: string): string {

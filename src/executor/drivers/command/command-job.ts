@@ -36,7 +36,7 @@ import { KILL_WAIT_MS, LINGER_MS, TIMER_MS_MAX } from '../../shared/limits.ts';
 import type { CancelMode, EndHead, JobHead } from '../../shared/messages.ts';
 import { codeOfError, messageOfError, tailAtEnd } from '../../shared/node-condition.ts';
 import { logSizes, OutputLog } from '../../process/output-log.ts';
-import { maskOf } from '../../shared/secret-mask.ts';
+import { jobMaskOf } from '../../process/job-mask.ts';
 import { valuesAfterFailure } from '../../workdir/output-file.ts';
 import {
   executionDirectoryPath,
@@ -126,7 +126,7 @@ export class CommandJob implements Job {
       join(tools.folder, `l${id}`),
       (live) => tools.onLive(id, live),
       logSizes,
-      maskOf(head.secrets),
+      jobMaskOf(head.secrets),
     );
     this.#files = new JobFiles(id, head, tools);
     const { services: specs, graceMs = tools.init.graceMs } = head;

@@ -24,7 +24,8 @@ import type { CancelMode, EndHead, StagedFile } from '../../shared/messages.ts';
 import { codeOfError, messageOfError, tailAtEnd } from '../../shared/node-condition.ts';
 import { logSizes, OutputLog } from '../../process/output-log.ts';
 import { awaitsSignal } from '../../process/stop-signals.ts';
-import { maskOf, type MaskedStream } from '../../shared/secret-mask.ts';
+import { jobMaskOf } from '../../process/job-mask.ts';
+import type { MaskedStream } from '../../shared/secret-mask.ts';
 import { CHECKPOINT_VARIABLE } from '../../shared/messages.ts';
 import type { DirectoryPool } from '../../workdir/directory-pool.ts';
 import { nodeConditionSince } from '../../workdir/supervisor-directory.ts';
@@ -145,11 +146,11 @@ export class CallJob implements Job {
       join(folder, `l${id}`),
       (live) => onLive(id, live),
       logSizes,
-      maskOf(head.secrets),
+      jobMaskOf(head.secrets),
     );
     const { mask } = this.log;
     this.#masked = mask && { pipe: mask.stream(), channel: mask.stream() };
-    const secrets = this.#masked === undefined ? '' : JSON.stringify(head.secrets);
+    const secrets = (head.secrets?.length ?? 0) === 0 ? '' : JSON.stringify(head.secrets);
     const mustFreeGpus = (head.gpus?.length ?? 0) > 0 && head.keepsGpus !== true;
     // With caches, a later execution may get the same path, and must meet neither this one's timers
     // nor the modules that it imported from there.

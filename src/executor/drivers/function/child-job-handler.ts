@@ -23,7 +23,8 @@ export function childJobHandler(
           `a task may start ${CHILD_JOBS_AT_ONCE_MAX} jobs at once`,
         );
       const job = JSON.parse(body) as Json;
-      const secret = mask && secretInValue(job, mask);
+      const secrets = execution.secrets && mask();
+      const secret = secrets && secretInValue(job, secrets);
       if (secret !== undefined)
         throw new SkeinError(
           'REQUEST_INVALID',

@@ -124,7 +124,7 @@ class RegisteredCall implements ModuleContext {
       if (this.#done === undefined) return;
       this.#tail ??= new Tail();
       const line = `${format(...parts)}\n`;
-      this.#tail.appendText(this.#task.mask?.message(line) ?? line);
+      this.#tail.appendText(this.#task.mask()?.message(line) ?? line);
     };
   }
 

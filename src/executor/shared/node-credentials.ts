@@ -1,0 +1,17 @@
+/** Recognises the credentials in the node's own environment, by the ends of their names. */
+import type { SecretValue } from '../../ports/executor.ts';
+
+const CREDENTIAL_NAME =
+  /(?:TOKEN|SECRET|PASSWORD|PASSWD|PASSPHRASE|APIKEY|(?<!PUBLIC)_KEY|_KEY_BASE|_PASS|_PWD|_PAT|_AUTH|^OTEL_\w+_HEADERS)$/i;
+/** A shorter value is a setting such as `true`, and would be found everywhere. */
+const CREDENTIAL_BYTES_MIN = 6;
+
+export function isCredential(name: string, value: string): boolean {
+  return CREDENTIAL_NAME.test(name) && Buffer.byteLength(value) >= CREDENTIAL_BYTES_MIN;
+}
+
+export function credentialsIn(env: Readonly<Record<string, string | undefined>>): SecretValue[] {
+  return Object.entries(env)
+    .map(([name, value = '']) => ({ name, value }))
+    .filter(({ name, value }) => isCredential(name, value));
+}
