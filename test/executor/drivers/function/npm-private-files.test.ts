@@ -1,7 +1,6 @@
 /** Tests which private files of a package reach a node, and what the user is told about them. */
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
-import fs from 'node:fs';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { sendOrWithhold } from '../../../../src/pipeline/files/bundles/npm/private/send-or-withhold.ts';
@@ -24,7 +23,7 @@ const MAILER: Files = {
   'account.json': '{ "private_key": "made-up" }',
   '.npmrc': '',
 };
-const PUBLIC = 'data/towns.txt deploy.js dist/footer.txt dist/index.js package.json tracked.key';
+const PUBLIC = 'deploy.js dist/footer.txt dist/index.js package.json tracked.key';
 
 function within(directory: string, files: Files): Files {
   return Object.fromEntries(
@@ -84,14 +83,10 @@ for (const [what, files] of Object.entries<Files>({
     ...within(PNPM_COPY, MAILER),
   },
 }))
-  test(`${what} is sent without its ignored credentials [full]`, { skip }, async (t) => {
-    const { sent, warnings, directory } = checkout(t, files);
-    const home = join(fs.realpathSync(directory), 'app/mailer');
+  test(`${what} is sent without its ignored files [full]`, { skip }, async (t) => {
+    const { sent, warnings } = checkout(t, files);
     assert.equal(await sent(), PUBLIC);
-    assert.deepEqual(warnings, [
-      `the package in ${home} leaves out possible credentials: \`.npmrc\`, \`account.json\`, \`production.env\`. To send them, add \`!/.npmrc\`, \`!/account.json\`, \`!/production.env\` to ${home}/.skeinignore`,
-      `the package in ${home} sends files that git ignores or that lie outside the checkout: \`data\`. To choose, add \`!/data\` (send) or the same without \`!\` (leave out) to ${home}/.skeinignore`,
-    ]);
+    assert.deepEqual(warnings, []);
   });
 
 test(
@@ -100,7 +95,10 @@ test(
   async (t) => {
     const rules = '!/.npmrc\n!/account.json\n/production.env\n!/data\n/deploy.js';
     const { sent, warnings } = checkout(t, { ...LINKED, 'app/mailer/.skeinignore': rules });
-    assert.equal(await sent(), `.npmrc account.json ${PUBLIC.replace('deploy.js ', '')}`);
+    assert.equal(
+      await sent(),
+      `.npmrc account.json data/towns.txt ${PUBLIC.replace('deploy.js ', '')}`,
+    );
     assert.deepEqual(warnings, []);
   },
 );
@@ -110,32 +108,70 @@ test('a .skeinignore cannot leave out the package.json [full]', { skip }, async 
   assert.equal(await sent(), PUBLIC);
 });
 
-test('a credential that the code names is sent with a warning [full]', { skip }, async (t) => {
-  const { sent, warnings } = checkout(t, {
-    ...LINKED,
-    'app/mailer/dist/index.js': `${LIST_FILES} exports.account = () => fs.readFileSync(top + 'account.json');`,
-  });
-  assert.equal(await sent(), `account.json ${PUBLIC}`);
-  assert.match(warnings.join('\n'), /sends possible credentials .*: `account.json`. Use a secret/);
+const withCode = (code: string): Files => ({
+  ...LINKED,
+  'app/mailer/dist/index.js': `${LIST_FILES} exports.later = () => ${code};`,
 });
 
-test(
-  'behind a symlink that leaves the checkout, assets are sent and keys are not [full]',
-  { skip },
-  async (t) => {
-    const { sent, warnings } = checkout(t, {
-      ...LINKED,
-      'app/mailer/assets': '-> outside',
-      'app/mailer/settings': '-> outside/production.env',
-      'outside/production.env': 'PASSWORD=1',
-      'outside/logo.svg': '',
-      'outside/deploy.pem': KEY,
-    });
-    assert.equal(await sent(), `assets/logo.svg ${PUBLIC}`);
-    assert.match(warnings.join('\n'), /`!\/assets\/deploy.pem`/);
-    assert.match(warnings.join('\n'), /outside the checkout: `assets`, `data`/);
+for (const [path, files] of Object.entries<Files>({
+  'account.json': withCode("fs.readFileSync(top + 'account.json')"),
+  data: withCode("fs.readFileSync(top + 'data/' + process.pid)"),
+  'dist/server.key': { ...withCode("top + 'dist/server.key'"), 'app/mailer/dist/server.key': KEY },
+  'local.js': {
+    ...withCode("require('../local.js')"),
+    'app/mailer/.gitignore': 'local.js',
+    'app/mailer/local.js': '',
   },
-);
+}))
+  test(`code that names the ignored ${path} is refused [full]`, { skip }, async (t) => {
+    await assert.rejects(checkout(t, files).sent(), ({ message }: Error) =>
+      message.includes(`add \`!/${path}\` (send)`),
+    );
+    const allowed = checkout(t, { ...files, 'app/mailer/.skeinignore': `!/${path}` });
+    assert.ok(String(await allowed.sent()).includes(path));
+    const { sent } = checkout(t, { ...files, 'app/mailer/.skeinignore': `/${path}` });
+    if (path === 'local.js') await assert.rejects(sent(), /Remove the imports/);
+    else assert.equal(await sent(), PUBLIC);
+  });
+
+test('coverage, and words that are no paths, refuse nothing [full]', { skip }, async (t) => {
+  const { sent, warnings } = checkout(t, {
+    ...withCode("process.stdin.on('data', () => ['coverage', 'index.html'])"),
+    'app/mailer/.gitignore': 'coverage',
+    'app/mailer/coverage/index.html': '',
+  });
+  assert.equal(await sent(), PUBLIC);
+  assert.deepEqual(warnings, []);
+});
+
+test('build output is sent, however it is ignored [full]', { skip }, async (t) => {
+  const { sent, warnings } = checkout(t, {
+    ...withCode("require('../tool.js')"),
+    'app/.gitignore': 'node_modules\n**/dist/*\ndata\n*.env\naccount.json\ntool.js\nbuild',
+    'app/mailer/dist/server.key': KEY,
+    'app/mailer/tool.ts': '',
+    'app/mailer/tool.js': '',
+    'app/mailer/build/fast.wasm': '',
+    'app/mailer/build/notes.log': '',
+  });
+  assert.equal(await sent(), `build/fast.wasm ${PUBLIC.replace('tracked', 'tool.js tool.ts $&')}`);
+  assert.match(warnings.join('\n'), /leaves out possible credentials: `dist\/server.key`\./);
+});
+
+test('files behind a symlink that leaves the checkout need a rule [full]', { skip }, async (t) => {
+  const files = {
+    ...LINKED,
+    'app/mailer/assets': '-> outside',
+    'app/mailer/settings': '-> outside/production.env',
+    'outside/production.env': 'PASSWORD=1',
+    'outside/logo.svg': '',
+    'outside/deploy.pem': KEY,
+  };
+  assert.equal(await checkout(t, files).sent(), PUBLIC);
+  const { sent, warnings } = checkout(t, { ...files, 'app/mailer/.skeinignore': '!/assets' });
+  assert.equal(await sent(), `assets/logo.svg ${PUBLIC}`);
+  assert.match(warnings.join('\n'), /`!\/assets\/deploy.pem`/);
+});
 
 test(
   'a linked package that is in no checkout is sent without any credentials [full]',
@@ -145,7 +181,7 @@ test(
       'app/node_modules/mailer': '-> elsewhere',
       ...within('elsewhere', MAILER),
     });
-    assert.equal(await sent(), PUBLIC.replace(' tracked.key', ''));
+    assert.equal(await sent(), `data/towns.txt ${PUBLIC.replace(' tracked.key', '')}`);
   },
 );
 
@@ -187,11 +223,26 @@ test('whether a file is sent follows from its facts', () => {
         { ...plain, rule: 'send-directory' },
         { ...plain, rule: [undefined], isBuildOutput: true },
       ],
-      'send-private': [{ ...plain, rule: [undefined], isBuildOutput: false }],
-      'send-credential': [{ ...credential, use: ['imported', 'named'] }],
-      withhold: [{ ...credential, use: [undefined] }],
-      'send-despite-rule': [{ rule: 'omit', use: 'imported' }],
-      omit: [{ rule: 'omit', use: ['named', undefined] }],
+      undecided: [
+        { ...plain, rule: [undefined], isBuildOutput: false, use: ['imported', 'named'] },
+        { ...credential, use: ['imported', 'named'] },
+      ],
+      withhold: [
+        { ...credential, rule: 'send-directory', use: [undefined] },
+        { ...credential, rule: [undefined], isBuildOutput: true, use: [undefined] },
+      ],
+      'send-despite-rule': [
+        { rule: 'omit', use: 'imported', isPrivate: false },
+        { ...plain, rule: 'omit', use: 'imported', isBuildOutput: true },
+      ],
+      contradicted: [
+        { ...plain, rule: 'omit', use: 'imported', isBuildOutput: false },
+        { ...credential, rule: 'omit', use: 'imported' },
+      ],
+      omit: [
+        { rule: 'omit', use: ['named', undefined] },
+        { rule: [undefined], isPrivate: true, isBuildOutput: false, use: [undefined] },
+      ],
     },
   });
 });

@@ -7,6 +7,7 @@ import { USES_OWN_FILES, withoutGuarded } from './bundled-code.ts';
 import { onImport } from './external-plugin.ts';
 import { inImportOrder } from './import-order.ts';
 import { layOut } from './layout.ts';
+import { PrivateFilesError } from './private/file-messages.ts';
 import { worksAsFiles } from './loadable.ts';
 import { isAddon, nativeFiles, platformOf } from './native.ts';
 import type { BundlerLayout } from './package-layout.ts';
@@ -66,8 +67,8 @@ export async function choosePackages(
       );
     return { layout, entries, names: namesOf(sent), requiredBy, native, warnings };
   } catch (error) {
-    // A suspicion must not refuse a function that may work without the files.
-    if (requiredBy.length === 0) return undefined;
+    // A suspicion must not refuse a function that may work without the files, unless it names them.
+    if (requiredBy.length === 0 && !(error instanceof PrivateFilesError)) return undefined;
     throw error;
   }
 }

@@ -15,7 +15,10 @@ interface Manifest {
   readonly name?: unknown;
   readonly version?: unknown;
   readonly type?: string;
+  readonly main?: unknown;
   readonly exports?: unknown;
+  readonly imports?: unknown;
+  readonly bin?: unknown;
   readonly dependencies?: Names;
   readonly devDependencies?: Names;
   readonly optionalDependencies?: Names;

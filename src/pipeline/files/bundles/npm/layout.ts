@@ -22,7 +22,7 @@ const FILES_PER_TURN = 100;
 
 type Placement = Pick<PackageLayout, 'places' | 'links'>;
 
-/** @throws SkeinError REQUEST_TOO_LARGE, and file-system errors. */
+/** @throws SkeinError REQUEST_TOO_LARGE, PrivateFilesError, and file-system errors. */
 export async function layOut(sent: SentFiles, survey: Survey): Promise<BundlerLayout> {
   const tree = new MirroredTree(sent);
   const { places, links } = placePackages(sent, tree);
@@ -57,7 +57,7 @@ export async function layOut(sent: SentFiles, survey: Survey): Promise<BundlerLa
     files: [...files.values()],
     links,
     digest: hash.digest('hex'),
-    warnings: selection.warnings(),
+    warnings: selection.finish(),
   };
 }
 

@@ -1,15 +1,17 @@
-/** Selects the files of each package that are sent, and keeps its credentials on this machine. */
+/** Selects the files of each package that are sent, and keeps its private ones on this machine. */
 import path from 'node:path';
 import { statSync } from '../../../../disk.ts';
 import type { ImportGraph } from '../import-graph.ts';
-import { filesOf, packageFile, type PackageFile } from '../installed.ts';
+import { filesOf, isScript, packageFile, type PackageFile } from '../installed.ts';
 import type { SentFiles } from '../sent-files.ts';
 import { looksLikeCredential } from './credentials.ts';
-import { fileWarnings, type ReportedFile } from './file-warnings.ts';
+import { fileMessages, PrivateFilesError, type ReportedFile } from './file-messages.ts';
 import { Origins } from './origins.ts';
-import { PackagePolicy } from './package-policy.ts';
+import { ownRulesOf, PackagePolicy } from './package-policy.ts';
 import { PrivatePaths } from './private-paths.ts';
-import { sendOrWithhold } from './send-or-withhold.ts';
+import { sendOrWithhold, type FileOutcome } from './send-or-withhold.ts';
+
+const REFUSING: ReadonlySet<FileOutcome> = new Set(['undecided', 'contradicted']);
 
 export class FileSelection {
   readonly #sent: SentFiles;
@@ -34,15 +36,15 @@ export class FileSelection {
       (each) => each !== this.#sent.importedEntryPoint,
     );
     const policy = new PackagePolicy(directory, origin, routes, this.#privatePaths);
-    for (const file of filesOf(directory, (name) => policy.keepsHidden(name))) {
-      if (file.source === this.#sent.importedEntryPoint) continue;
-      const { privatePart, ...facts } = await policy.factsOf(file);
+    const files = Array.from(filesOf(directory, (name) => policy.keepsHidden(name))).filter(
+      ({ source }) => source !== this.#sent.importedEntryPoint,
+    );
+    for (const facts of await policy.factsOf(files)) {
       const outcome = sendOrWithhold(facts);
-      if (outcome !== 'send' && outcome !== 'omit') {
-        const name = outcome === 'send-private' ? privatePart! : file.name;
-        this.#reported.push({ directory: origin ?? directory, isPackage: true, name, outcome });
-      }
-      if (outcome !== 'withhold' && outcome !== 'omit') yield file;
+      const name = facts.use === 'imported' ? facts.file.name : facts.part;
+      if (outcome !== 'send' && outcome !== 'omit')
+        this.#reported.push({ directory: origin ?? directory, name, outcome });
+      if (outcome === 'send' || outcome === 'send-despite-rule') yield facts.file;
     }
   }
 
@@ -50,19 +52,27 @@ export class FileSelection {
   async loose(source: string): Promise<PackageFile> {
     const [directory, name] = [path.dirname(source), path.basename(source)];
     const file = packageFile(name, source, statSync(source));
+    const isCredential = looksLikeCredential(file);
     const outcome = sendOrWithhold({
-      rule: undefined,
-      isPrivate: (await this.#privatePaths.privatePart(directory, name)) !== undefined,
-      isCredential: looksLikeCredential(file),
+      rule: ownRulesOf(directory).asksFor(name) ? 'send' : undefined,
+      isPrivate:
+        (isCredential && this.#privatePaths.isStray(directory)) ||
+        (await this.#privatePaths.has(directory, name)),
+      isCredential,
       use: 'imported',
-      isBuildOutput: false,
+      isBuildOutput: isScript(name) && (await this.#privatePaths.has(directory, '.')),
     });
-    if (outcome !== 'send' && outcome !== 'omit')
-      this.#reported.push({ directory, isPackage: false, name, outcome });
+    if (outcome !== 'send' && outcome !== 'omit') this.#reported.push({ directory, name, outcome });
     return file;
   }
 
-  warnings(): string[] {
-    return fileWarnings(this.#reported);
+  /**
+   * Returns the warnings about all selected files.
+   * @throws PrivateFilesError
+   */
+  finish(): string[] {
+    const refused = this.#reported.filter(({ outcome }) => REFUSING.has(outcome));
+    if (refused.length > 0) throw new PrivateFilesError(refused);
+    return fileMessages(this.#reported);
   }
 }

@@ -1,28 +1,40 @@
 /** Finds out whether a package's code has the name of a file in a string. */
 import path from 'node:path';
 import { readFile } from '../../../../disk.ts';
-import { filesOf, isScript, manifestOf } from '../installed.ts';
+import { isScript, manifestOf } from '../installed.ts';
 import { withoutComments } from '../without-comments.ts';
 
 /** Matches code that may run files which it does not import by name. */
 const LOADS_UNKNOWN_FILES =
   /\b(?:require|import)\((?!"[^"]*"[,)])|\bcreateRequire\b|\b(?:worker_threads|child_process)"/;
 
+/** Tools write these directories, and the strings that name them are settings or ordinary words. */
+const TOOL_DIRECTORIES: ReadonlySet<string> = new Set(['coverage', 'node_modules']);
+/** Matches what precedes a string that is no path, as in `stream.on("data"` or `case"logs"`. */
+const NO_PATH = String.raw`(?:\.(?:on|once|off|emit|addListener|removeListener)\(|[=!]=|\bcase)`;
+
 /**
  * Returns the package's code that may run, without comments. A deployment script that the function
  * never loads does not count.
  * @param modules The package's files that are known to be loaded.
+ * @param sent Its other files that a node gets.
  */
-export async function runningCode(directory: string, modules: readonly string[]): Promise<string> {
+export async function runningCode(
+  modules: readonly string[],
+  sent: readonly string[],
+): Promise<string> {
   const known = await codeOf(modules);
   if (modules.length > 0 && !LOADS_UNKNOWN_FILES.test(known)) return known;
-  const scripts = Array.from(filesOf(directory), ({ source }) => source).filter(isScript);
+  const scripts = sent.filter(isScript);
   return known + (await codeOf(scripts.filter((file) => !modules.includes(file))));
 }
 
-export function namesFile(code: string, name: string): boolean {
-  const base = path.posix.basename(name).replaceAll(/[.*+?^${}()|[\]\\]/g, String.raw`\$&`);
-  return new RegExp(`["'\`/\\\\]${base}["'\`]`).test(code);
+/** Whether a string in the code has the last part of a path as one of its segments. */
+export function namesPath(code: string, name: string): boolean {
+  const base = path.posix.basename(name);
+  if (TOOL_DIRECTORIES.has(base)) return false;
+  const literal = base.replaceAll(/[.*+?^${}()|[\]\\]/g, String.raw`\$&`);
+  return new RegExp(`(?:(?<!${NO_PATH})["'\`]|[/\\\\])${literal}["'\`/\\\\]`).test(code);
 }
 
 async function codeOf(files: readonly string[]): Promise<string> {

@@ -11,7 +11,7 @@ import { ancestorsOf } from '../installed.ts';
 export class PrivatePaths {
   /** The checkout of the function's file, or without one, the outermost package around it. */
   readonly #project: string;
-  readonly #tops = new Map<string, string>();
+  readonly #tops = new Map<string, string | undefined>();
   readonly #checkouts = new Map<string, Promise<Checkout>>();
 
   /** @param base The directory of the function's file. */
@@ -20,27 +20,34 @@ export class PrivatePaths {
     this.#project = checkoutOf(base) ?? ancestorsOf(base).findLast(hasManifest) ?? base;
   }
 
+  /** Whether a directory is in no checkout and outside the project, so that nobody has vetted it. */
+  isStray(directory: string): boolean {
+    return this.#topOf(directory) === undefined;
+  }
+
+  #topOf(directory: string): string | undefined {
+    const project = isWithin(this.#project, directory) ? this.#project : undefined;
+    return getOrCreate(this.#tops, directory, () => checkoutOf(directory) ?? project);
+  }
+
   /**
-   * Returns the shortest beginning of `name` that is ignored, or is a symlink out of the checkout.
-   * @param directory The real path of a package. If it is in no checkout and outside the project,
-   * all its files are private.
+   * Whether a file is ignored, or lies behind a symlink out of the checkout.
+   * @param directory The real path of a package.
    */
-  async privatePart(directory: string, name: string): Promise<string | undefined> {
-    const top = getOrCreate(this.#tops, directory, () => checkoutOf(directory) ?? this.#project);
+  async has(directory: string, name: string): Promise<boolean> {
+    const top = this.#topOf(directory) ?? directory;
     const checkout = await getOrCreate(
       this.#checkouts,
       top,
       async () => new Checkout(await SourceFilter.of(top, top, [])),
     );
-    const parts = name.split('/');
     let real = directory;
-    for (const [depth, part] of parts.entries()) {
+    for (const part of name.split('/')) {
       const entry = path.join(real, part);
       real = realOf(entry) ?? entry;
-      if ((await checkout.excludes(entry)) || (await checkout.excludes(real)))
-        return parts.slice(0, depth + 1).join('/');
+      if ((await checkout.excludes(entry)) || (await checkout.excludes(real))) return true;
     }
-    return undefined;
+    return false;
   }
 }
 

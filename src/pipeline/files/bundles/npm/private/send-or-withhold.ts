@@ -1,4 +1,4 @@
-/** Decides whether one file of a package leaves this machine, and whether the user is warned. */
+/** Decides whether one file of a package leaves this machine. */
 
 export interface FileFacts {
   /** What the package's `.skeinignore` says. `send-directory` is a `!` rule for a directory above. */
@@ -6,27 +6,31 @@ export interface FileFacts {
   /** Whether git ignores the file, or it lies behind a symlink that leaves the checkout. */
   readonly isPrivate: boolean;
   readonly isCredential: boolean;
-  /** Whether sent code imports the file, or has its name in a string. */
+  /** Whether sent code imports the file, or has its name or its ignored directory's in a string. */
   readonly use: 'imported' | 'named' | undefined;
-  /** Whether it is in a private directory from which code is loaded, such as `dist`. */
   readonly isBuildOutput: boolean;
 }
 
-/** Every outcome except `send` and `omit` has a warning. */
+/** `withhold` and `send-despite-rule` have a warning. The last two refuse the upload. */
 export type FileOutcome =
   | 'send'
-  | 'send-private'
-  | 'send-credential'
-  | 'send-despite-rule'
+  | 'omit'
   | 'withhold'
-  | 'omit';
+  | 'send-despite-rule'
+  | 'undecided'
+  | 'contradicted';
 
 export function sendOrWithhold(facts: FileFacts): FileOutcome {
   const { rule, isPrivate, isCredential, use, isBuildOutput } = facts;
   if (rule === 'send') return 'send';
-  // A bundle would contain an imported file too.
-  if (rule === 'omit') return use === 'imported' ? 'send-despite-rule' : 'omit';
+  if (rule === 'omit') {
+    if (use !== 'imported') return 'omit';
+    // A bundle would contain an imported file too.
+    return isPrivate && (isCredential || !isBuildOutput) ? 'contradicted' : 'send-despite-rule';
+  }
   if (!isPrivate) return 'send';
-  if (isCredential) return use === undefined ? 'withhold' : 'send-credential';
-  return isBuildOutput || rule === 'send-directory' ? 'send' : 'send-private';
+  const isWanted = isBuildOutput || rule === 'send-directory';
+  if (isWanted && !isCredential) return 'send';
+  if (use !== undefined) return 'undecided';
+  return isWanted ? 'withhold' : 'omit';
 }
