@@ -232,3 +232,12 @@ test('masks secrets in function output, and reuses a process only for calls with
   assert.deepEqual((await run(bundled(source, 'look'))).values, { kept: 'nothing' });
   assert.equal((await run(registered('say', given))).tail, '***\n');
 });
+
+test('masks a long secret as a host name, but finds no secret in the same word', () => {
+  const url = new URL('https://Xk29FjqLm83hZp7w.hooks.example.org/').href;
+  assert.equal(masked(['Xk29FjqLm83hZp7w'], url), 'https://***.hooks.example.org/');
+  const mask = new SecretMask([{ name: 'USER', value: 'Administrator' }]);
+  for (const text of ['https://administrator/', 'administrator.example.org', 'an Administrator'])
+    assert.equal(mask.nameIn(text), 'USER', text);
+  assert.equal(mask.nameIn('ask your administrator.'), undefined);
+});

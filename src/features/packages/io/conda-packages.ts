@@ -8,6 +8,8 @@ import { scopeOf } from '../../../executor/node/supervisor-link.ts';
 import type { ModuleUser } from '../../../executor/shared/confinement.ts';
 import { baseEnvironment, environmentOfUser } from '../../../executor/shared/environment.ts';
 import { MARKER_VARIABLE } from '../../../executor/shared/messages.ts';
+import { credentialsIn } from '../../../executor/shared/node-credentials.ts';
+import { maskOf } from '../../../executor/shared/secret-mask.ts';
 import type { Observer } from '../../../ports/observer.ts';
 import type {
   LocalPackages,
@@ -284,7 +286,9 @@ class CondaPackages implements Packages {
 }
 
 function failure(error: unknown, action: string): PackageFailure {
-  const reason = withoutCredentials(`could not ${action}: ${errorMessage(error)}`);
+  const text = withoutCredentials(`could not ${action}: ${errorMessage(error)}`);
+  // The message may quote a package's install script, which inherits the node's environment.
+  const reason = maskOf([], credentialsIn(process.env))?.message(text) ?? text;
   const type = error instanceof Unsolvable ? 'failed' : 'unavailable';
   return { type, reason: reason.slice(0, REASON_LENGTH_MAX) };
 }

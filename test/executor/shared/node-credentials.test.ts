@@ -1,0 +1,50 @@
+/** The credentials in the node's environment stay out of logs, and change nothing else. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { withNodeSecrets } from '../../../src/executor/node/variable-secrets.ts';
+import type { ModuleUser } from '../../../src/executor/shared/confinement.ts';
+import { environmentOfUser } from '../../../src/executor/shared/environment.ts';
+import { isCredential } from '../../../src/executor/shared/node-credentials.ts';
+import { bench, bundled, command, registered, steps } from '../harness.ts';
+
+const VALUE = 'npm_4fJ9x2LqT7vB';
+
+test('recognises a credential by the end of its name and its length', () => {
+  const names = 'NPM_TOKEN PGPASSWORD AWS_SECRET_ACCESS_KEY npm_config__authToken MYSQL_PWD';
+  for (const name of `${names} OTEL_EXPORTER_OTLP_HEADERS`.split(' '))
+    assert.ok(isCredential(name, '123456'), name);
+  for (const name of 'PWD OLDPWD MAX_TOKENS TOKEN_FILE SSH_PUBLIC_KEY MONKEY GIT_ASKPASS'.split(' '))
+    assert.ok(!isCredential(name, '123456'), name);
+  assert.ok(!isCredential('USE_TOKEN', 'false'));
+});
+
+test("the node's credentials are inherited and masked, and fail no output", async (t) => {
+  process.env['MADE_UP_TOKEN'] = VALUE;
+  t.after(() => delete process.env['MADE_UP_TOKEN']);
+  const source = `export const show = () => { console.log('is', process.env.MADE_UP_TOKEN); return process.env.MADE_UP_TOKEN; };
+    export const fail = () => { throw new Error('is ' + process.env.MADE_UP_TOKEN); };`;
+  const { run } = bench(t, {
+    registered: { inNode: ({ log }) => log('is', process.env['MADE_UP_TOKEN']) },
+  });
+  const echo = 'echo is $MADE_UP_TOKEN';
+  for (const execution of [command(echo), steps([{ command: echo }]), registered('inNode')])
+    assert.match((await run(execution)).tail, /^is \*\*\*$/m);
+  const shown = await run(bundled(source, 'show'));
+  assert.deepEqual([shown.error, shown.tail, shown.values], [null, 'is ***\n', { value: VALUE }]);
+  const failed = await run(bundled(source, 'fail'));
+  assert.match(failed.error!.message, /^Error: is \*\*\*/);
+  assert.ok(!JSON.stringify(failed).includes(VALUE));
+});
+
+test('a module user gets a credential only through secrets', (t) => {
+  const user = { name: 'builder', home: '/home/builder' } as ModuleUser;
+  const env = environmentOfUser({ NPM_TOKEN: VALUE, JAVA_HOME: '/opt/java' }, user);
+  assert.deepEqual([env['NPM_TOKEN'], env['JAVA_HOME']], [undefined, '/opt/java']);
+
+  process.env['MADE_UP_TOKEN'] = VALUE;
+  t.after(() => delete process.env['MADE_UP_TOKEN']);
+  const listing = command('true', { spec: { variableSecrets: ['MADE_UP_TOKEN'] } });
+  assert.deepEqual(withNodeSecrets(listing, user).secrets, [
+    { name: 'MADE_UP_TOKEN', value: VALUE },
+  ]);
+});
