@@ -70,6 +70,7 @@ function fieldText(value: unknown): string {
   if (typeof value === 'string' && value.length > FIELD_LENGTH_MAX)
     return `[${value.length} characters]`;
   if (typeof value !== 'object' || value === null) return scalarText(value);
+  if (isError(value)) return `[${value.name}: ${value.message}]`;
   if (value instanceof Date) return inspect(new Date(value));
   return `[${(value.constructor as { name?: string } | undefined)?.name || 'Object'}]`;
 }

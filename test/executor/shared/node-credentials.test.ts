@@ -13,7 +13,9 @@ test('recognises a credential by the end of its name and its length', () => {
   const names = 'NPM_TOKEN PGPASSWORD AWS_SECRET_ACCESS_KEY npm_config__authToken MYSQL_PWD';
   for (const name of `${names} OTEL_EXPORTER_OTLP_HEADERS`.split(' '))
     assert.ok(isCredential(name, '123456'), name);
-  for (const name of 'PWD OLDPWD MAX_TOKENS TOKEN_FILE SSH_PUBLIC_KEY MONKEY GIT_ASKPASS'.split(' '))
+  for (const name of 'PWD OLDPWD MAX_TOKENS TOKEN_FILE SSH_PUBLIC_KEY MONKEY GIT_ASKPASS'.split(
+    ' ',
+  ))
     assert.ok(!isCredential(name, '123456'), name);
   assert.ok(!isCredential('USE_TOKEN', 'false'));
 });
