@@ -26,10 +26,11 @@ export function errorReport(thrown: unknown): string {
         .filter(([key, field]) => !STANDARD_KEYS.has(key) && field !== members)
         .map(([key, field]) => `${key}: ${isError(field) ? inner(field) : fieldText(field)}`),
       ...(value.cause === undefined ? [] : [`[cause]: ${inner(value.cause)}`]),
-      ...members.slice(0, ERRORS_MAX).map((member, at) => `[errors][${at}]: ${inner(member)}`),
     ];
+    if (members.length > 0)
+      lines.push(`[errors]: [${indented(members.slice(0, ERRORS_MAX).map(inner))}]`);
     if (lines.length === 0) return stackOf(value);
-    return `${stackOf(value)} {\n${lines.join(',\n').replaceAll(/^/gm, '  ')}\n}`;
+    return `${stackOf(value)} {${indented(lines)}}`;
   };
   return print(thrown, 0);
 }
@@ -43,6 +44,10 @@ export function valueReport(value: unknown): string {
     ([key, field]) => `${key}: ${key === 'message' ? messageText(field) : fieldText(field)}`,
   );
   return fields.length === 0 ? fieldText(value) : `{ ${fields.join(', ')} }`;
+}
+
+function indented(entries: readonly string[]): string {
+  return `\n${entries.join(',\n').replaceAll(/^/gm, '  ')}\n`;
 }
 
 /** The stack lacks a name or a message that was assigned after the error was created. */

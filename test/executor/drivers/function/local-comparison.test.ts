@@ -46,17 +46,25 @@ const CONVERTED = [
   '{ [Symbol()]: 1 }',
 ];
 
-/** Each error is listed with the reason that its summary must give. */
-const ERRORS: readonly (readonly [code: string, reason: string])[] = [
-  ['throw Object.assign(new RangeError("no"), { status: 404, body: { id: 7 } })', 'RangeError: no'],
+/** Each error is listed with the reason that its summary must give, and its log if that differs. */
+const ERRORS: readonly (readonly [code: string, reason: string, log?: string])[] = [
+  [
+    'throw Object.assign(new RangeError("no"), { status: 404, body: { id: 7 } })',
+    'RangeError: no',
+    'RangeError: no {\n  status: 404,\n  body: [Object]\n}',
+  ],
   ['throw new Error("outer", { cause: new TypeError("inner") })', 'TypeError: inner'],
   ['throw new AggregateError([new Error("refused")])', 'refused'],
   ['throw new Error("failed", { cause: new AggregateError([new Error("refused")]) })', 'refused'],
   ['throw Object.assign(new Error(), { code: "E_LOCKED" })', 'E_LOCKED'],
-  ['const error = new Error("loop"); error.cause = error; throw error', 'loop'],
+  [
+    'const error = new Error("loop"); error.cause = error; throw error',
+    'loop',
+    'Error: loop {\n  [cause]: [Error]\n}',
+  ],
   ['throw new Error("long ".repeat(220))', 'long long'],
   ['new URL("nowhere")', 'Invalid URL'],
-  ['atob("*")', 'Invalid character'],
+  ['atob("*")', 'Invalid character', 'InvalidCharacterError: Invalid character'],
 ];
 
 /** Makes a function of each body, one to a line, to call locally, with `uses` and with `call`. */
@@ -106,7 +114,8 @@ test('an error has its reason and line in the summary, and its local text in the
     for (const { error, tail, values } of await onNode()) {
       assert.ok(error!.message.includes(ERRORS[at]![1]), error!.message);
       assert.ok(error!.message.includes(`.mjs:${at + 1}:`), error!.message);
-      assert.equal(withoutFrames(tail), withoutFrames(inspect(thrown, { depth: 5 })), body);
+      const log = ERRORS[at]![2] ?? withoutFrames(inspect(thrown, { depth: 5 }));
+      assert.equal(withoutFrames(tail), log, body);
       assert.deepEqual(values, {});
     }
   }
