@@ -10,6 +10,7 @@ import {
 } from '../core/cell/spec/builtin-tools.ts';
 import type { Capabilities } from '../core/cell/spec/types.ts';
 import { GPU_PROBE, withProbeFailures } from '../core/plan/explain/probe-failures.ts';
+import { tryOr } from '../errors.ts';
 import { probeFixedPath } from '../executor/capabilities/fixed-path.ts';
 import type { FixedPathSupport } from '../executor/shared/fixed-path.ts';
 import { probeCapabilities } from '../executor/capabilities/capabilities.ts';
@@ -29,9 +30,9 @@ import { isolated, isRehearsalDir, REHEARSAL_TEXT } from '../io/backup/rehearsal
 import { realClock } from '../io/clock.ts';
 import { acquireDataDir, type DataDir } from '../io/data-dir/data-dir.ts';
 import { rememberDataDir } from '../io/data-dir/known-dirs.ts';
-import { chooseKey } from '../io/key/choose-key.ts';
+import { chooseKey, type ChosenKey } from '../io/key/choose-key.ts';
 import type { ClusterKey } from '../io/key/cluster-key.ts';
-import { loadHttpToken } from '../io/key/http-token.ts';
+import { loadHttpToken, replaceHttpToken } from '../io/key/http-token.ts';
 import type { JoinRequest } from '../io/key/join-request.ts';
 import type { Keyring } from '../io/key/keyring.ts';
 import { loadNodeKey, type NodeKey } from '../io/key/node-key.ts';
@@ -156,12 +157,13 @@ export async function settle(
     rememberDataDir(dataDir.path);
   for (const message of dataDir.warnings)
     observer.notify({ level: 'warn', event: 'data-dir-open', message });
-  const { key, keyring } = chooseKey(dataDir.path, { key: options.key, keyFile: options.keyFile });
+  const chosen = chooseKey(dataDir.path, { key: options.key, keyFile: options.keyFile });
+  const { key, keyring } = chosen;
   for (const warning of key.warnings)
     observer.notify({ level: 'warn', event: 'cluster-key', message: warning });
   const identity = await loadNodeKey(dataDir.path);
   const access =
-    extras.http === false ? undefined : await accessOf(options, key, dataDir, observer);
+    extras.http === false ? undefined : await accessOf(options, chosen, dataDir, observer);
   const name =
     options.name !== '' ? options.name : `${hostname()}-${identity.nodeId.slice(-NAME_ID_LENGTH)}`;
   const cgroups = cgroupsOf(confinement, extras.ownsProcess === true, observer);
@@ -269,7 +271,7 @@ export async function settle(
 
 async function accessOf(
   options: NodeOptions,
-  key: ClusterKey,
+  { key, hasLeftCluster = false }: ChosenKey,
   dataDir: DataDir,
   observer: Observer,
 ): Promise<HttpAccess> {
@@ -279,6 +281,12 @@ async function accessOf(
     keyFile: key.path,
     dataDir: dataDir.path,
   });
+  // The users of the previous cluster could read the token. The node follows its file.
+  const isNamed = options.httpTokenFile !== '';
+  if (hasLeftCluster && !tryOr(() => replaceHttpToken(token.path, isNamed), false)) {
+    const message = `replace the token in ${token.path || 'SKEIN_HTTP_TOKEN'}, because the users of this node's previous cluster may know it`;
+    observer.notify({ level: 'warn', event: 'http-token', message });
+  }
   for (const message of token.warnings)
     observer.notify({ level: 'warn', event: 'http-token', message });
   return httpAccess(token, trustsLocalUsers(options));

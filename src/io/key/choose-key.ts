@@ -18,6 +18,8 @@ export interface ChosenKey {
   /** The key to use. Its `source` and `path` describe the key that the node was given. */
   readonly key: ClusterKey;
   readonly keyring: Keyring;
+  /** Whether this start has set the state of another cluster aside. */
+  readonly hasLeftCluster?: boolean;
 }
 
 /**
@@ -52,7 +54,8 @@ export function chooseKey(dataDir: string, init: ClusterKeyInit): ChosenKey {
       if (existsSync(logDirectory(dataDir))) keyring.addEarlier(readRetiredKeys(given.path));
     }
     const warnings = [...given.warnings, ...notes];
-    return { key: { ...given, text: keyring.key, psk: pskOf(keyring.key), warnings }, keyring };
+    const key = { ...given, text: keyring.key, psk: pskOf(keyring.key), warnings };
+    return { key, keyring, hasLeftCluster: aside !== '' };
   } catch (cause) {
     if (isSkeinError(cause)) throw cause;
     throw new SkeinError(

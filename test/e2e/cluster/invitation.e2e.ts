@@ -105,12 +105,16 @@ test('a running node joins with an invitation', { timeout: TEST_MS_MAX }, async 
       await once(child, 'close');
     }
 
+    const token = readFileSync(join(home, '.config/skein/http.token'), 'utf8').trim();
     assert.match(await skein('join', invitation), /belongs to another cluster/);
     const moved = start([...UP, '--name', 'desk']);
     const [aside] = await moved.saw(/\/[^ "]*previous-cluster-[^ "]*/);
     await until('the move', async () => (await host.skein('node', 'list')).includes('desk'));
     await host.skein('exec', '--node', 'desk', '--', 'true');
     assert.doesNotMatch(await host.skein('secret', 'list'), /BANK/);
+    const [, url] = await moved.saw(/"httpUrl":"([^"]+)"/);
+    const headers = { authorization: `Bearer ${token}` };
+    assert.equal((await fetch(`${url}/api/v1/status`, { headers })).status, 401);
 
     const keyFile = join(home, '.config/skein/cluster.key.previous');
     const old = start([
