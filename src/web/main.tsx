@@ -9,10 +9,10 @@ import { Login, loginError } from './login.tsx';
 import { Overview } from './overview/overview.tsx';
 import { path, query } from './route.ts';
 import { Run } from './run/run.tsx';
-import { loadViewer } from './api/viewer.ts';
+import { hasScope, loadViewer } from './api/viewer.ts';
 import { Sidebar, TabBar, TopBar } from './shell/navigation.tsx';
 import { Sprite } from './ui/icon.tsx';
-import { PageNotice } from './ui/layout.tsx';
+import { Empty, Page, PageHeader, PageNotice } from './ui/layout.tsx';
 import { StaleBanner } from './shell/health-banner.tsx';
 import { Toasts } from './ui/toasts.tsx';
 
@@ -69,6 +69,8 @@ function View() {
   if (room === 'pipelines')
     return <PipelinesPart>{({ PipelinesPage }) => <PipelinesPage />}</PipelinesPart>;
   if (room === 'runs') return <RunsPart>{({ Runs }) => <Runs />}</RunsPart>;
+  if (hasScope() && (room === 'queue' || room === 'machines'))
+    return <OutOfScope title={room === 'queue' ? 'Queue' : 'Nodes'} />;
   if (room === 'queue') return <QueuePart>{({ Queue }) => <Queue />}</QueuePart>;
   if (room === 'triggers' || room === 'schedules')
     return <TriggersPart>{({ TriggersPage }) => <TriggersPage />}</TriggersPart>;
@@ -81,6 +83,17 @@ function View() {
   if (room === 'simulator')
     return <SimulatorPart>{({ SimulatorPage }) => <SimulatorPage />}</SimulatorPart>;
   return <Overview />;
+}
+
+function OutOfScope({ title }: { title: string }) {
+  return (
+    <Page>
+      <PageHeader title={title} />
+      <Empty title="Not available with this token">
+        It reads only its own triggers and their runs.
+      </Empty>
+    </Page>
+  );
 }
 
 loginError.value = await logInByLink();

@@ -17,6 +17,11 @@ export async function loadViewer(): Promise<void> {
   viewer.value = await get('session', {}).catch(() => undefined);
 }
 
+/** Whether the user's token reads only its triggers and their runs. */
+export function hasScope(): boolean {
+  return viewer.value?.limits?.start !== undefined;
+}
+
 /**
  * Whether the user has at least this role. It is true while the role is unknown. A token with a
  * scope counts as a viewer.

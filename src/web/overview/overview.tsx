@@ -5,6 +5,7 @@ import { now, runs, status } from '../api/cluster.ts';
 import { useQuery } from '../api/use-query.ts';
 import { HealthBanner } from '../shell/health-banner.tsx';
 import { Button } from '../ui/button.tsx';
+import { hasScope } from '../api/viewer.ts';
 import { Link, stateOfRun } from '../ui/components.tsx';
 import { when } from '../ui/format.ts';
 import { StatusIcon } from '../ui/icon.tsx';
@@ -93,8 +94,12 @@ export function Overview() {
       <Figures day={day} />
       <div class="columns">
         <div class="stack">
-          <InProgress runs={live} count={isPartial ? liveCount : live.length} waits={waits} />
-          <NodeActivity />
+          <InProgress
+            runs={live}
+            count={isPartial && !hasScope() ? liveCount : live.length}
+            waits={waits}
+          />
+          {!hasScope() && <NodeActivity />}
         </div>
         <div class="stack">
           <Approvals runs={live} />

@@ -43,6 +43,8 @@ scenario(
         await page.getByRole('button', { name: 'Cancel', disabled: true }).waitFor();
         await page.getByRole('button', { name: 'Approve', exact: true }).click();
         assert.equal((await cluster.final(runId)).phase, 'succeeded');
+        await page.getByRole('link', { name: 'Queue' }).first().click();
+        await page.getByText('Not available with this token').waitFor();
       });
 
     await step('limits and approvers survive a backup and a restore', async () => {
