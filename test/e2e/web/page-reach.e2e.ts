@@ -3,7 +3,13 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import type { LoginLinkJson } from '../../../src/http/routes/session.ts';
-import { assertAccessible, assertFits, noBrowser, openAsVisitor } from '../support/browser.ts';
+import {
+  assertAccessible,
+  assertFits,
+  noBrowser,
+  openAsVisitor,
+  openPage,
+} from '../support/browser.ts';
 import { scenario } from '../support/scenario.ts';
 
 /** A token from the environment is required even from local clients. */
@@ -112,7 +118,7 @@ scenario(
       await page.getByRole('link', { name: 'API reference' }).click();
       const health = page.getByRole('status', { name: 'Cluster health' });
       await health.getByText('Tolerates 1 failure').waitFor();
-      const { page: other } = await openAsVisitor(second, '/machines');
+      const { page: other } = await openPage(second, '/machines');
       await other.getByText('Connected to n1').waitFor();
 
       await cluster.redundant();
