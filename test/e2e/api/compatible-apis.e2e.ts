@@ -387,6 +387,6 @@ scenario(
 
 scenario(
   'a compatibility API can start a pipeline together with its source files',
-  { size: 2, skip },
+  { size: 2, skip, env: { SKEIN_LOCAL_TRUST: '1' } },
   (cluster) => mappedPipelines(cluster, new Shell(cluster)),
 );
