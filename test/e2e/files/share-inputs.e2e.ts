@@ -65,6 +65,13 @@ scenario('modules read files on a share', {}, async (cluster, step) => {
     write(cwd, { 'nas/ref': 'R', 'nas/one': 'O', 'nas/in/0.txt': '1' });
     assert.equal(executed('run', 'p.yaml', '--resume', run), '1OR');
   });
+  await step('a resume does not offer to keep the result of an older file', async () => {
+    write(cwd, { 'nas/ref': 'Q' });
+    const { stdout, stderr } = skein(['run', 'p.yaml', '--resume', run]);
+    assert.match(stdout + stderr, /share:lab\/ref has changed: literal\n/);
+    assert.doesNotMatch(stdout + stderr, /--reuse/);
+    write(cwd, { 'nas/ref': 'R' });
+  });
   await step('a module is repeated when the index beside its file changes', async () => {
     const again = (): string => executed('run', 'p.yaml', '-p', 'one=share:lab/one');
     write(cwd, { 'nas/one.fai': '1' });

@@ -80,9 +80,14 @@ export function compareModules(
   let change = isEdited ? 'its source files have changed' : '';
   if (read.length > 0) change = `parameter ${read[0]} has changed`;
   const isDefault = (name: string): boolean => now.given?.includes(name) !== true && !isFiles(name);
-  const isIndirect =
-    change !== '' && !isRedefined && module.wait === undefined && read.every(isDefault);
+  // A share path in `inputs` travels as a source parameter, but its files are data.
   const [share] = inputs.flatMap((name) => filesOfParam(now.params, name)?.share ?? []);
+  const isIndirect =
+    change !== '' &&
+    !isRedefined &&
+    share === undefined &&
+    module.wait === undefined &&
+    read.every(isDefault);
   if (share !== undefined) change = `${shareFilesText(share)} has changed`;
   // An answer was given for the run as a whole.
   if (module.wait !== undefined && changed.size > 0)
