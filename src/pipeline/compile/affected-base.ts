@@ -8,10 +8,13 @@ import type { Pipeline, PipelineModule } from '../model.ts';
 
 const BASE_VARIABLES = ['TURBO_SCM_BASE', 'NX_BASE'];
 
-/** Whether a run is for a pull request, or is known to be for another branch than the default. */
+/** Whether a run is for a pull request, or for a branch that the tools do not compare with itself. */
 export function hasMergeBase({ branch, defaultBranch, pullRequest }: GitFacts): boolean {
   if (pullRequest !== undefined) return true;
-  return branch !== '' && defaultBranch !== undefined && branch !== defaultBranch;
+  if (branch === '' || defaultBranch === undefined) return false;
+  // Unless they are configured, the tools take `main`, or else `master`, whatever the default is.
+  const ownBases = defaultBranch === 'main' ? [] : ['main', 'master'];
+  return branch !== defaultBranch && !ownBases.includes(branch);
 }
 
 /** Sets the variables in the modules that receive `.git`, unless the pipeline sets them. */

@@ -142,3 +142,22 @@ modules:
   git(directory, 'checkout', '-qb', 'feature');
   assert.deepEqual(await bases(), ['', 'mine', '', '']);
 });
+
+test('main and master get a base even if the default branch is another', { skip }, async (t) => {
+  const directory = checkout(await home(t), 'app', { a: '0' });
+  const text = 'source: { git: true, base: true }\nmodules: { a: { run: ls } }';
+  for (const [defaultBranch, branch, expected] of [
+    ['develop', 'main', true],
+    ['develop', 'master', true],
+    ['develop', 'feature', false],
+    ['main', 'master', false],
+  ] as const) {
+    const tracked = `refs/remotes/origin/${defaultBranch}`;
+    git(directory, 'update-ref', tracked, 'HEAD');
+    git(directory, 'symbolic-ref', 'refs/remotes/origin/HEAD', tracked);
+    git(directory, 'checkout', '-qB', branch);
+    const pipeline = await loadPipeline({ text, directory });
+    const { modules } = await compileRun(pipeline, {}, { place: new DryRunUploads() });
+    assert.equal('TURBO_SCM_BASE' in modules[0]!.env, expected, `${branch} of ${defaultBranch}`);
+  }
+});

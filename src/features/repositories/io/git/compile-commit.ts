@@ -12,6 +12,7 @@ import {
 } from 'node:fs';
 import path from 'node:path';
 import { SkeinError, tryOr } from '../../../../errors.ts';
+import { hasMergeBase } from '../../../../pipeline/compile/affected-base.ts';
 import { compileRun } from '../../../../pipeline/compile/compile.ts';
 import { withOrigin } from '../../../../pipeline/compile/origin.ts';
 import type { GitDetail, KnownGit } from '../../../../pipeline/expressions/git-values.ts';
@@ -117,7 +118,8 @@ async function compile(task: CommitTask, place: BlobPlace): Promise<Compilation>
 
 /** A run in which Turborepo and Nx had no base has passed without testing anything. */
 function withLastPassed({ git, passed, details }: CommitTask, { gitBase }: Pipeline): KnownGit {
-  const needsBase = gitBase === true && git.branch === details.defaultBranch;
+  const { defaultBranch } = details;
+  const needsBase = gitBase === true && !hasMergeBase({ ...git, defaultBranch });
   if (passed === undefined || (needsBase && !passed.hadBase)) return git;
   return { ...git, lastPassed: passed.commit };
 }
