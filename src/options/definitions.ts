@@ -677,7 +677,7 @@ const optionDefinitions = [
     env: 'SKEIN_HIDE_TOKEN',
     group: 'Logging',
     fallback: 'the banner has a login link on a terminal',
-    meaning: 'Omit the login link from the start banner, for a terminal that is recorded.',
+    meaning: 'Remove the login link from the start banner, for a terminal that is recorded.',
   },
   {
     flag: '',
