@@ -18,7 +18,10 @@ export function viewOfCancelledJob(state: CellState, id: string): RunRecord | un
   const cancel = state.backlog.keptKeys.cancelOf({ cell, number }, state.now);
   if (cancel === undefined) return undefined;
   const { task: name, reason, at } = cancel;
-  const spec = { name, params: {}, env: {}, bundles: {}, modules: [summaryModule(name, [])] };
+  // The jobs were selected by the name of their trigger, which decides who may read the run.
+  const trigger = { name, kind: 'manual', time: at, queued: false } as const;
+  const modules = [summaryModule(name, [])];
+  const spec = { name, params: {}, env: {}, bundles: {}, modules, trigger };
   const run = newRun({ cell, number }, 0, spec, '', at, state.appliedIndex);
   const scratch = Object.assign(createCell(withoutParts), { level: state.level, now: at });
   scratch.runs.set(run.number, run);

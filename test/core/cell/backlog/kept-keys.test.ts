@@ -81,6 +81,7 @@ test('a stored job that is cancelled with its task keeps its key and its ID, how
   for (const id of ids) {
     const { runId, phase, spec } = viewOfCancelledJob(later.state, id)!;
     assert.deepEqual([runId, phase, spec.name], [id, 'cancelled', 'mail']);
+    assert.equal(spec.trigger?.name, 'mail', 'a token with a scope finds its runs by this name');
   }
 });
 
