@@ -4,7 +4,7 @@ import test from 'node:test';
 import { withNodeSecrets } from '../../../src/executor/node/variable-secrets.ts';
 import type { ModuleUser } from '../../../src/executor/shared/confinement.ts';
 import { environmentOfUser } from '../../../src/executor/shared/environment.ts';
-import { isCredential } from '../../../src/executor/shared/node-credentials.ts';
+import { credentialsIn, isCredential } from '../../../src/executor/shared/node-credentials.ts';
 import { bench, bundled, command, registered, steps } from '../harness.ts';
 
 const VALUE = 'npm_4fJ9x2LqT7vB';
@@ -18,6 +18,16 @@ test('recognises a credential by the end of its name and its length', () => {
   ))
     assert.ok(!isCredential(name, '123456'), name);
   assert.ok(!isCredential('USE_TOKEN', 'false'));
+});
+
+test('the path of an existing file is no credential, but a value that only looks like one is', () => {
+  const user = { name: 'builder', home: '/home/builder' } as ModuleUser;
+  const given = { GIT_SSL_KEY: import.meta.filename, AWS_SECRET_ACCESS_KEY: '/K7MDENG/bPxRfiCY' };
+  assert.deepEqual(
+    credentialsIn(given).map(({ name }) => name),
+    ['AWS_SECRET_ACCESS_KEY'],
+  );
+  assert.equal(environmentOfUser(given, user)['GIT_SSL_KEY'], import.meta.filename);
 });
 
 test("the node's credentials are inherited and masked, and fail no output", async (t) => {
