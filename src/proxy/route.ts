@@ -7,6 +7,8 @@ import { hostAndPort, isPrivateAddress, proxyFor, type ProxySetting } from './se
 
 /** Behind a proxy, outside names often do not resolve, or fail only after a long timeout. */
 const LOOKUP_MS = 1000;
+/** A lookup in `.local` may wait five seconds for an IPv6 address that the host does not have. */
+const MULTICAST_LOOKUP_MS = 6000;
 
 export interface Route {
   readonly target: URL;
@@ -22,10 +24,7 @@ export interface Route {
 export async function routeTo(target: URL): Promise<Route> {
   const proxy = proxyFor(target);
   if (proxy === undefined) return { target, via: '' };
-  const addresses = await Promise.race([
-    lookup(hostAndPort(target).host, { all: true }).catch(() => []),
-    delay(LOOKUP_MS, [], { ref: false }),
-  ]);
+  const addresses = await addressesOf(hostAndPort(target).host);
   if (addresses.length === 0 || !addresses.every(({ address }) => isPrivateAddress(address)))
     return { target, proxy, via: ` through ${proxy.shown}` };
   return { target, lookup: lookupOf(addresses), via: ' without the proxy' };
@@ -35,6 +34,14 @@ export async function routeTo(target: URL): Promise<Route> {
 export function mayBeFromProxy({ proxy, target }: Route, status: number): boolean {
   const isForwarded = proxy !== undefined && target.protocol === 'http:';
   return isForwarded && ([401, 403, 407].includes(status) || status >= 500);
+}
+
+function addressesOf(host: string): Promise<LookupAddress[]> {
+  const waitMs = /\.local\.?$/.test(host) ? MULTICAST_LOOKUP_MS : LOOKUP_MS;
+  return Promise.race([
+    lookup(host, { all: true }).catch(() => []),
+    delay(waitMs, [], { ref: false }),
+  ]);
 }
 
 function lookupOf(addresses: LookupAddress[]): LookupFunction {

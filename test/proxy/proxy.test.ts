@@ -13,6 +13,7 @@ import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import test, { type TestContext } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 import { Client } from '../../src/client/client.ts';
 import { knockWebSocket } from '../../src/io/diagnosis/knock-websocket.ts';
 import { issueSelfSigned } from '../../src/http/tls/self-signed.ts';
@@ -208,6 +209,17 @@ test('a server is reached directly only if all its addresses are private', async
     assert.ok(await isDirect(addresses), addresses);
   for (const addresses of ['203.0.113.5', '172.32.0.1', '10.1.2.3 2001:db8::1'])
     assert.ok(!(await isDirect(addresses)), addresses);
+});
+
+test('a name in .local is direct even if it resolves slowly', async (t) => {
+  useProxy(t);
+  t.mock.method(dns.promises, 'lookup', () => delay(1100, [{ address: '192.168.0.9', family: 4 }]));
+  syncBuiltinESMExports();
+  const routes = ['nas.local', 'some.test'].map((host) => routeTo(new URL(`http://${host}`)));
+  assert.deepEqual(
+    (await Promise.all(routes)).map(({ proxy }) => proxy === undefined),
+    [true, false],
+  );
 });
 
 test('NO_PROXY accepts domains, ports and IP ranges, and the local host is never proxied', (t) => {
