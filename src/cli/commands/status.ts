@@ -58,7 +58,7 @@ export const statusCommand = defineCommand({
 });
 
 const UNCHECKED =
-  'Could not check for blocked runs: the node did not answer in time. To check only its health: skein status --check';
+  'Could not check for blocked runs: the node did not answer in time, or the token is limited to triggers (use a viewer token). To check only its health: skein status --check';
 
 /** The status must not wait long for lists that need the leader. */
 const LISTS_WAIT_MS = 1000;

@@ -52,6 +52,7 @@ export const clusterOperations = [
   operation('GET /api/v1/nodes/{node}', {
     summary: 'Get a node',
     role: 'viewer',
+    scoped: 'read',
     answer: view.nodeViewSchema,
     handle: ({ api }, { params: { node } }) => view.presentNode(findNode(api.nodes(), node)),
   }),
