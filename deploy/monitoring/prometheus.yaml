@@ -7,6 +7,7 @@ rule_files: [alerts.yaml]
 
 scrape_configs:
   - job_name: skein
+    # For nodes without a certificate, as in the Compose and Kubernetes setups, remove this and tls_config.
     scheme: https
     # The tls.crt files of all nodes. Remove this line if a public authority issued their certificates.
     tls_config: { ca_file: nodes.crt }
