@@ -32,7 +32,7 @@ import { acquireDataDir, type DataDir } from '../io/data-dir/data-dir.ts';
 import { rememberDataDir } from '../io/data-dir/known-dirs.ts';
 import { chooseKey, type ChosenKey } from '../io/key/choose-key.ts';
 import type { ClusterKey } from '../io/key/cluster-key.ts';
-import { loadHttpToken, replaceHttpToken } from '../io/key/http-token.ts';
+import { loadHttpToken } from '../io/key/http-token.ts';
 import type { JoinRequest } from '../io/key/join-request.ts';
 import type { Keyring } from '../io/key/keyring.ts';
 import { loadNodeKey, type NodeKey } from '../io/key/node-key.ts';
@@ -281,13 +281,13 @@ async function accessOf(
     keyFile: key.path,
     dataDir: dataDir.path,
   });
-  // The users of the previous cluster could read the token. The node follows its file.
-  const isNamed = options.httpTokenFile !== '';
-  if (hasLeftCluster && !tryOr(() => replaceHttpToken(token.path, isNamed), false)) {
+  const access = await httpAccess(token, trustsLocalUsers(options), options.httpTokenFile !== '');
+  // Whoever could read the old key could read the token too.
+  if (hasLeftCluster && !tryOr(access.replaceToken, false)) {
     const message = `replace the token in ${token.path || 'SKEIN_HTTP_TOKEN'}, because the users of this node's previous cluster may know it`;
     observer.notify({ level: 'warn', event: 'http-token', message });
   }
   for (const message of token.warnings)
     observer.notify({ level: 'warn', event: 'http-token', message });
-  return httpAccess(token, trustsLocalUsers(options));
+  return access;
 }

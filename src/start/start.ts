@@ -201,7 +201,7 @@ async function startServices(
 }
 
 function keyRotator(
-  { key, keyring, access, options, extras: { observer } }: Basis,
+  { key, keyring, access, extras: { observer } }: Basis,
   { transport: { self, keys: channel } }: Ports,
   runtime: NodeRuntime,
   api: NodeApi,
@@ -209,7 +209,6 @@ function keyRotator(
   const demandCell = (): Promise<unknown> => new Promise((done) => runtime.demandCell(done));
   const connectAll = (): Promise<void> =>
     new Promise((resolve) => runtime.context.mesh.connectAll(resolve));
-  const httpToken = access && { path: access.tokenFile, isNamed: options.httpTokenFile !== '' };
   return new KeyRotator({
     key,
     keyring,
@@ -219,7 +218,7 @@ function keyRotator(
     demandCell,
     connectAll,
     observer,
-    httpToken,
+    httpToken: access,
   });
 }
 

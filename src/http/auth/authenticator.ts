@@ -10,6 +10,7 @@ import { rightsOf } from '../../api/roles.ts';
 import { SkeinError } from '../../errors.ts';
 import { AUDIT_TEXT_LENGTH_MAX, type Actor } from '../../records/access.ts';
 import { digestOf, isClusterToken } from '../../io/key/cluster-token.ts';
+import type { CurrentToken } from '../../io/key/http-token.ts';
 import { FailedLogins } from './failed-logins.ts';
 import type { Caller, Identity } from './roles.ts';
 import type { Sessions } from './sessions.ts';
@@ -19,7 +20,7 @@ export interface AuthenticatorInit {
   /** The name of this node. */
   readonly node: string;
   /** Returns the node's own token, or '' if none is required. */
-  readonly token: () => string;
+  readonly token: CurrentToken;
   /** Undefined if the server accepts no cluster tokens. */
   readonly tokens: TokenChecker | undefined;
   readonly sessions: Sessions;
@@ -102,8 +103,10 @@ export class Authenticator {
       if (identity !== undefined && hasExpired(identity)) throw expired(identity);
       return identity;
     }
-    const own = this.#init.token();
-    const isOwn = own === '' || timingSafeEqual(Buffer.from(sha256), Buffer.from(digestOf(own)));
+    const matches = (own: string): boolean =>
+      own === '' || timingSafeEqual(Buffer.from(sha256), Buffer.from(digestOf(own)));
+    // Another node of this host may have just replaced the token.
+    const isOwn = matches(this.#init.token()) || matches(this.#init.token(true));
     return isOwn ? this.#owner('http.token') : undefined;
   }
 

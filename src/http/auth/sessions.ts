@@ -4,6 +4,7 @@
  * key, and ends all sessions and login links.
  */
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
+import type { CurrentToken } from '../../io/key/http-token.ts';
 import { cookieValues } from '../tls/secure-cookie.ts';
 import type { Identity } from './roles.ts';
 
@@ -22,8 +23,8 @@ interface Grant {
 export interface SessionsInit {
   /** The node ID, which makes the cookie name unique; browsers send cookies to every port of a host. */
   readonly node: string;
-  /** Returns the node's own token. */
-  readonly token: () => string;
+  /** The node's own token. */
+  readonly token: CurrentToken;
   /** A random secret of the node. Without it, a cookie would allow guessing the token offline. */
   readonly secret: Uint8Array;
   /** Returns the time in ms since the epoch. */
@@ -32,7 +33,7 @@ export interface SessionsInit {
 
 export class Sessions {
   readonly #cookie: string;
-  readonly #token: () => string;
+  readonly #token: CurrentToken;
   readonly #secret: Uint8Array;
   readonly #now: () => number;
   /** The login links by their signed codes, which no longer match once the token has changed. */
@@ -48,10 +49,8 @@ export class Sessions {
   /** Returns a new one-time login code, which grants the rights of its creator. */
   newLink(identity: Identity, validMs = LINK_MS): string {
     const login = randomBytes(24).toString('base64url');
-    addBounded(this.#links, LINKS_MAX, this.#signed(login, undefined), {
-      until: this.#now() + validMs,
-      identity,
-    });
+    const id = this.#signed(login, undefined, this.#token(true));
+    addBounded(this.#links, LINKS_MAX, id, { until: this.#now() + validMs, identity });
     return login;
   }
 
@@ -87,10 +86,8 @@ export class Sessions {
     return undefined;
   }
 
-  #signed(content: string, user: number | undefined): string {
-    const key = createHmac('sha256', this.#secret)
-      .update(`skein session\n${this.#token()}`)
-      .digest();
+  #signed(content: string, user: number | undefined, token = this.#token()): string {
+    const key = createHmac('sha256', this.#secret).update(`skein session\n${token}`).digest();
     const signature = createHmac('sha256', key).update(`${user}.${content}`);
     return `${content}.${signature.digest('base64url')}`;
   }

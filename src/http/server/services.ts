@@ -16,6 +16,7 @@ import type { CompileText } from '../../io/submissions/compile-text.ts';
 import type { ClusterSecrets } from '../../runtime/secrets/cluster-secrets.ts';
 import type { HttpWorkersApi } from '../../features/http-workers/runtime/api.ts';
 import type { OfferedNode } from '../../core/plan/explain/unplaceable.ts';
+import type { CurrentToken } from '../../io/key/http-token.ts';
 import type { JoinRequest } from '../../io/key/join-request.ts';
 import type { RotateOptions } from '../../io/key/rotation.ts';
 import type { LinkRequest, LinkResult } from '../../io/libp2p/bench/messages.ts';
@@ -78,7 +79,7 @@ export interface HttpInit {
    * The node's own token, or a function that returns its current one. With '', TCP needs none.
    * @default ''
    */
-  readonly token?: string | (() => string);
+  readonly token?: string | CurrentToken;
   /**
    * Whether the port also serves HTTPS, which other hosts must then use.
    * @default false

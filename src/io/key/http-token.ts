@@ -15,6 +15,8 @@ import { readSecretFile } from './read-secret-file.ts';
 
 const TOKEN_BYTES = 32;
 const GENERATED_FORM = /^[\w-]{43}$/;
+/** The file may be on a network file system, which is too slow to ask for each request. */
+const READING_KEPT_MS = 1000;
 export const HTTP_TOKEN_FILE = 'http.token';
 
 export interface HttpTokenInit {
@@ -92,13 +94,19 @@ export function readHttpToken(path: string): string | undefined {
 }
 
 /**
- * Returns a function that reads a node's current token. It follows the file, because several nodes
- * share it and each of them replaces it at a key rotation.
+ * Returns a node's current token.
+ * @param isFresh Whether to read its file now, instead of using the last second's reading.
  */
-export function followHttpToken({ text, path }: HttpToken): () => string {
+export type CurrentToken = (isFresh?: boolean) => string;
+
+/** Follows the file, because several nodes share it and each of them replaces it at a key rotation. */
+export function followHttpToken({ text, path }: HttpToken): CurrentToken {
   let current = text;
-  return () => {
-    const stored = path === '' ? undefined : tryOr(() => readHttpToken(path), undefined);
+  let readAt = performance.now();
+  return (isFresh = false) => {
+    if (path === '' || (!isFresh && performance.now() - readAt < READING_KEPT_MS)) return current;
+    const stored = tryOr(() => readHttpToken(path), undefined);
+    readAt = performance.now();
     if (stored !== undefined && !isClusterToken(stored)) current = stored;
     return current;
   };

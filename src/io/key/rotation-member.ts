@@ -10,7 +10,6 @@ import type { KeyChannel } from '../libp2p/key-channel.ts';
 import { clearAcceptedKey, isKeyAccepted } from './accepted-key.ts';
 import type { ChosenKey } from './choose-key.ts';
 import { fingerprintOf, pskOf } from './cluster-key.ts';
-import { replaceHttpToken } from './http-token.ts';
 import type { Keyring, Rotation } from './keyring.ts';
 import {
   answerSchema,
@@ -28,11 +27,8 @@ export interface RotationMemberInit extends ChosenKey {
   readonly self: NodeId;
   readonly channel: KeyChannel;
   readonly observer: Observer;
-  /**
-   * The file of the node's HTTP token, which is '' for SKEIN_HTTP_TOKEN, and whether the user has
-   * named it. A node that serves no HTTP has none.
-   */
-  readonly httpToken?: { readonly path: string; readonly isNamed: boolean } | undefined;
+  /** A node that serves no HTTP has no token. */
+  readonly httpToken?: { readonly tokenFile: string; replaceToken(): boolean } | undefined;
 }
 
 export class RotationMember {
@@ -178,11 +174,12 @@ export class RotationMember {
    * @returns The variable or file whose token stays valid, or ''.
    */
   #replaceToken(): string {
-    if (this.#init.httpToken === undefined) return '';
-    const { path, isNamed } = this.#init.httpToken;
+    const { httpToken } = this.#init;
+    if (httpToken === undefined) return '';
+    const path = httpToken.tokenFile;
     let isReplaced = false;
     this.#tryTo(`replace the HTTP token in ${path}`, () => {
-      isReplaced = replaceHttpToken(path, isNamed);
+      isReplaced = httpToken.replaceToken();
     });
     return isReplaced ? '' : path || 'SKEIN_HTTP_TOKEN';
   }

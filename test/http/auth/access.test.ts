@@ -175,16 +175,25 @@ test('the API token file is created once, with owner-only permissions', (t) => {
   assert.throws(() => loadHttpToken({ ...init, tokenFile: closed }), /cannot be used: ENOTDIR/);
 });
 
-test('only a token that Skein has generated in its usual place is replaced', (t) => {
+test('only a token that Skein has generated in its usual place is replaced', async (t) => {
   const dataDir = folder(t);
   const token = loadHttpToken({ token: '', tokenFile: '', keyFile: '', dataDir });
-  const current = followHttpToken(token);
-  assert.equal(replaceHttpToken(token.path, true), false);
-  assert.equal(current(), token.text);
-  assert.equal(replaceHttpToken(token.path, false), true);
-  assert.notEqual(current(), token.text);
+  const named = await httpAccess(token, false, true);
+  assert.deepEqual([named.replaceToken(), named.token()], [false, token.text]);
+  const usual = await httpAccess(token, false);
+  assert.equal(usual.replaceToken(), true);
+  assert.notEqual(usual.token(), token.text);
   writeFileSync(token.path, TOKEN);
-  assert.equal(replaceHttpToken(token.path, false), false);
+  assert.deepEqual([usual.replaceToken(), usual.token()], [false, TOKEN]);
+});
+
+test("a node reads its token's file once a second, and not for each request", (t) => {
+  const clock = t.mock.method(performance, 'now', () => 0);
+  const token = loadHttpToken({ token: '', tokenFile: '', keyFile: '', dataDir: folder(t) });
+  const current = followHttpToken(token);
+  writeFileSync(token.path, TOKEN);
+  assert.equal(current(), token.text);
+  clock.mock.mockImplementation(() => 1000);
   assert.equal(current(), TOKEN);
 });
 
