@@ -25,8 +25,11 @@ export interface Endpoint {
    * @default ''
    */
   readonly token?: string;
-  /** Set if the token comes from a file, and so must not go to another user's server. */
-  readonly isTokenFromFile?: true;
+  /**
+   * Returns the current token. It is set if the token comes from a file, and so must not go to another
+   * user's server.
+   */
+  readonly rereadToken?: () => string;
   /** Set for the local node that stands in for SKEIN_API. */
   readonly isFallback?: true;
 }
@@ -96,5 +99,6 @@ function urlEndpoint(text: string, origin: string, env: ClientIo['env']): Endpoi
   }
   const token = httpTokenFor(url, env);
   const isTokenFromFile = token !== '' && token !== env['SKEIN_HTTP_TOKEN'];
-  return { shown: url.href, url, token, ...(isTokenFromFile && { isTokenFromFile }) };
+  const rereadToken = (): string => httpTokenFor(url, env);
+  return { shown: url.href, url, token, ...(isTokenFromFile && { rereadToken }) };
 }

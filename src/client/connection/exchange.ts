@@ -6,7 +6,7 @@ import type { Socket } from 'node:net';
 import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { QUORUM_HEADER, QUORUM_REQUIRED } from '../../api/quorum.ts';
-import { isSkeinError, type SkeinError } from '../../errors.ts';
+import { isSkeinError, tryOr, type SkeinError } from '../../errors.ts';
 import { ConnectionPool } from './connection-pool.ts';
 import type { Endpoint } from './endpoints.ts';
 import { isRead } from './fallback.ts';
@@ -27,6 +27,8 @@ const WRITE_MS = 35_000;
 const WRITE_BYTES_PER_MS = 50;
 /** How long a check of who listens on a port also counts for further connections. */
 const LISTENER_CHECK_MS = 250;
+/** A node refuses a wrong token with 401, and with 429 after many of them. */
+const WRONG_TOKEN_STATUSES: ReadonlySet<number | undefined> = new Set([401, 429]);
 
 export interface ExchangeInit {
   /**
@@ -102,6 +104,18 @@ export class Exchanges {
 
   /** Returns the response, whatever its status, as soon as its headers have arrived. */
   async send(target: Target, message: Message): Promise<IncomingMessage> {
+    const response = await this.#send(target, message);
+    const { endpoint } = target;
+    if (!WRONG_TOKEN_STATUSES.has(response.statusCode) || message.bytes !== undefined)
+      return response;
+    // A key rotation may have replaced the token since its file was read.
+    const token = tryOr(() => endpoint.rereadToken?.(), undefined);
+    if (token === undefined || token === endpoint.token) return response;
+    response.destroy();
+    return this.#send({ ...target, endpoint: { ...endpoint, token } }, message);
+  }
+
+  async #send(target: Target, message: Message): Promise<IncomingMessage> {
     const body = message.body === undefined ? undefined : JSON.stringify(message.body);
     const idle = isPooled(message) ? this.pool.take(target.endpoint) : undefined;
     try {
@@ -123,8 +137,8 @@ export class Exchanges {
 
   /** Whether a new connection may carry a token from a file. Simultaneous ones share the answer. */
   #isTrusted(endpoint: Endpoint): boolean {
-    const { url, isTokenFromFile } = endpoint;
-    if (isTokenFromFile !== true) return false;
+    const { url, rereadToken } = endpoint;
+    if (rereadToken === undefined) return false;
     const known = this.#listenerChecks.get(endpoint);
     if (known !== undefined && performance.now() - known.at < LISTENER_CHECK_MS)
       return known.isTrusted;
@@ -151,8 +165,8 @@ export class Exchanges {
     const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>();
     const { method, bytes } = message;
     target.connected();
-    const { token = '', isTokenFromFile = false } = target.endpoint;
-    const isWithheld = isTokenFromFile && !this.#trusted.has(socket);
+    const { token = '', rereadToken } = target.endpoint;
+    const isWithheld = rereadToken !== undefined && !this.#trusted.has(socket);
     const request = newRequest(socket, target, message, body, isWithheld ? '' : token);
     let response: IncomingMessage | undefined;
     request.once('response', (begun) => {

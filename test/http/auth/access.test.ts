@@ -11,7 +11,7 @@ import { Client } from '../../../src/client/client.ts';
 import { findEndpoints } from '../../../src/client/connection/endpoints.ts';
 import { httpTokenFor } from '../../../src/client/connection/http-token.ts';
 import { isSkeinError } from '../../../src/errors.ts';
-import { httpAccess } from '../../../src/http/auth/access.ts';
+import { httpAccess, type HttpAccess } from '../../../src/http/auth/access.ts';
 import { listenHttp } from '../../../src/http/server/listen.ts';
 import { writeHttpNote } from '../../../src/io/data-dir/http-note.ts';
 import {
@@ -38,6 +38,7 @@ async function listen(
   source: HttpToken['source'] = 'file',
   host = '127.0.0.1',
   trustsLocal = true,
+  access?: HttpAccess,
 ) {
   const token: HttpToken = { text: TOKEN, source, path: '/config/http.token', warnings: [] };
   const listener = await listenHttp({
@@ -48,7 +49,7 @@ async function listen(
     version: '0',
     host,
     port: { port: 0, fixed: false },
-    ...(await httpAccess(token, trustsLocal)),
+    ...(access ?? (await httpAccess(token, trustsLocal))),
   });
   t.after(() => listener.close());
   return listener;
@@ -244,6 +245,22 @@ test('a client uses the token of the local node that listens on the port', (t) =
   assert.equal(httpTokenFor(new URL('http://127.0.0.1:8080'), env), first);
   assert.equal(httpTokenFor(new URL('http://127.0.0.1:8081'), env), second);
   assert.equal(httpTokenFor(new URL('http://192.0.2.1:8081'), env), '');
+});
+
+test('a client that has found its node continues when that node or another replaces the token', async (t) => {
+  const cwd = folder(t);
+  const token = loadHttpToken({ token: '', tokenFile: '', keyFile: '', dataDir: cwd });
+  const access = await httpAccess(token, false);
+  const { url } = await listen(t, 'file', '127.0.0.1', false, access);
+  const env = { SKEIN_HTTP_TOKEN_FILE: token.path };
+  let endpoints = findEndpoints({ api: [url] }, { env, cwd });
+  const client = new Client({ endpoints: () => endpoints });
+  access.replaceToken();
+  await client.call('GET /api/v1/nodes');
+  replaceHttpToken(token.path, false);
+  endpoints = findEndpoints({ api: [url] }, { env, cwd });
+  await client.call('GET /api/v1/nodes');
+  assert.equal(await statusOf(url, { authorization: `Bearer ${token.text}` }), 401);
 });
 
 test("a token from a file is not sent to another user's server", { skip: root }, async (t) => {
