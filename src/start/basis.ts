@@ -271,7 +271,7 @@ export async function settle(
 
 async function accessOf(
   options: NodeOptions,
-  { key, hasLeftCluster = false }: ChosenKey,
+  { key, hasLeftSharedKey = false }: ChosenKey,
   dataDir: DataDir,
   observer: Observer,
 ): Promise<HttpAccess> {
@@ -283,8 +283,8 @@ async function accessOf(
   });
   const access = await httpAccess(token, trustsLocalUsers(options), options.httpTokenFile !== '');
   // Whoever could read the old key could read the token too.
-  if (hasLeftCluster && !tryOr(access.replaceToken, false)) {
-    const message = `replace the token in ${token.path || 'SKEIN_HTTP_TOKEN'}, because the users of this node's previous cluster may know it`;
+  if (hasLeftSharedKey && !tryOr(access.replaceToken, false)) {
+    const message = `replace the token in ${token.path || 'SKEIN_HTTP_TOKEN'}, because whoever had this node's previous cluster key may know it`;
     observer.notify({ level: 'warn', event: 'http-token', message });
   }
   for (const message of token.warnings)

@@ -18,8 +18,8 @@ export interface ChosenKey {
   /** The key to use. Its `source` and `path` describe the key that the node was given. */
   readonly key: ClusterKey;
   readonly keyring: Keyring;
-  /** Whether this start has set the state of another cluster aside. */
-  readonly hasLeftCluster?: boolean;
+  /** Whether this start has given up a key that other nodes had too. */
+  readonly hasLeftSharedKey?: boolean;
 }
 
 /**
@@ -55,7 +55,10 @@ export function chooseKey(dataDir: string, init: ClusterKeyInit): ChosenKey {
     }
     const warnings = [...given.warnings, ...notes];
     const key = { ...given, text: keyring.key, psk: pskOf(keyring.key), warnings };
-    return { key, keyring, hasLeftCluster: aside !== '' };
+    const isNewKey =
+      recorded?.hasMetPeers === true &&
+      ![recorded.key, recorded.confirmedKey].includes(keyring.key);
+    return { key, keyring, hasLeftSharedKey: isNewKey || aside !== '' };
   } catch (cause) {
     if (isSkeinError(cause)) throw cause;
     throw new SkeinError(

@@ -94,8 +94,11 @@ scenario(
         const withNew = { env: { SKEIN_KEY: await keyOf(cluster, 'n0') } };
         const dataDir = ['--data-dir', cluster.dataDir('n2')];
         assert.ok((await runCli(cluster, ['key', 'show', ...dataDir])).stdout.includes(before));
+        const tokenFile = join(cluster.dataDir('n2'), 'http.token');
+        const token = readFileSync(tokenFile, 'utf8');
         await cluster.launch('n2', withNew);
         await cluster.ready();
+        assert.notEqual(readFileSync(tokenFile, 'utf8'), token);
         await cluster.check();
       },
     );

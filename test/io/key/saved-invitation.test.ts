@@ -79,6 +79,24 @@ test('a node keeps its state if it was always alone, or its own cluster invites 
   }
 });
 
+test('a node notices once that it has left a key which other nodes had', (t) => {
+  const invitedBack = node(t, ['desk']);
+  invitedBack.invite(CLUB, 'desk');
+  const byHand = node(t, ['desk']);
+  const alone = node(t, []);
+  alone.invite(CLUB, 'club');
+  assert.deepEqual(
+    [invitedBack, byHand, alone].map(({ start }) =>
+      [start(CLUB), start(CLUB)].map(({ hasLeftSharedKey }) => hasLeftSharedKey),
+    ),
+    [
+      [true, false],
+      [true, false],
+      [false, false],
+    ],
+  );
+});
+
 test('`key accept` after `join` merges, but an acceptance from before it does not', (t) => {
   const after = node(t, ['desk']);
   after.invite(CLUB, 'club');
