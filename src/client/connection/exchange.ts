@@ -112,7 +112,7 @@ export class Exchanges {
     const token = tryOr(() => endpoint.rereadToken?.(), undefined);
     if (token === undefined || token === endpoint.token) return response;
     response.destroy();
-    return this.#send({ ...target, endpoint: { ...endpoint, token } }, message);
+    return this.send({ ...target, endpoint: { ...endpoint, token } }, message);
   }
 
   async #send(target: Target, message: Message): Promise<IncomingMessage> {

@@ -418,11 +418,13 @@ class Transport:
     def _send_within_rate(
         self, endpoint: Endpoint, request: Request, requires_quorum: bool
     ) -> Response:
-        """Sends a request, and sends it again after Retry-After if it exceeds the token's rate."""
+        """Sends a request, and repeats it with a new token, or once the token's rate allows."""
         deadline = min(request.deadline, time.monotonic() + _RATE_PATIENCE_SECONDS)
         while True:
             try:
                 return self._send(endpoint, request, requires_quorum)
+            except _TokenReplaced:
+                continue
             except ApiError as error:
                 if not error.retry_after or time.monotonic() + error.retry_after > deadline:
                     raise
@@ -497,6 +499,9 @@ class Transport:
         if problem is None:
             raise _ForeignResponse(response.status, content, connection.endpoint in self._reached)
         self._reached.add(connection.endpoint)
+        # A node refuses a wrong token with 401, and with 429 after many of them.
+        if response.status in (401, 429) and connection.token != token:
+            raise _TokenReplaced("a key rotation has replaced the token")
         refusal = error_of_problem(response.status, problem)
         if "x-skein-rate-limit" in response.headers:
             seconds = response.headers.get("Retry-After", "")
@@ -522,6 +527,10 @@ class Transport:
 
 class _NotConnected(BrokenConnection):
     """The connection could not be opened, so nothing was sent."""
+
+
+class _TokenReplaced(BrokenConnection):
+    """The token's file has changed since it was read for the refused request."""
 
 
 class _NoMajority(BrokenConnection):

@@ -1,6 +1,7 @@
 """Tokens and certificates of real nodes, and the faults of a stand-in server."""
 
 import hashlib
+import http.client
 import http.server
 import json
 import os
@@ -174,6 +175,24 @@ class Faults(ClientTest):
         with mock.patch("time.sleep") as sleep:
             self.assertEqual(client.request("POST", "/x"), 1)
         sleep.assert_called_once_with(7)
+
+    def test_a_refused_request_is_repeated_only_if_its_token_was_replaced(self):
+        refusal = (401, b'{"code":"UNAUTHORISED"}', 0)
+        url, requests = self.serve(refusal, (200, b"1", 0), refusal)
+        self.write({"token": "old"})
+        client = skein.Client(url, discover=False, retry_for=0)
+        receive = http.client.HTTPConnection.getresponse
+
+        def rotate_and_receive(connection):
+            self.write({"token": "new"})
+            return receive(connection)
+
+        with mock.patch.dict(os.environ, SKEIN_HTTP_TOKEN_FILE=str(self.root / "token")):
+            with mock.patch("http.client.HTTPConnection.getresponse", rotate_and_receive):
+                self.assertEqual(client.request("POST", "/x"), 1)
+            self.assertRaises(skein.UnauthorizedError, client.request, "POST", "/x")
+        tokens = [headers["Authorization"] for _, headers, _ in requests]
+        self.assertEqual(tokens, ["Bearer old", "Bearer new", "Bearer new"])
 
     def test_an_unknown_outcome_names_its_key(self):
         url, requests = self.serve((200, b"{", 2))
