@@ -181,7 +181,12 @@ export class Planning {
     this.#planner.placements(this.#state, this.#init.replica.stamp(), this.plannable());
 
   #plan(): void {
-    if (this.#stopped || !this.#init.replica.mayPlan() || !this.#lookAround.isOver) return;
+    if (this.#stopped || !this.#init.replica.mayPlan()) return;
+    if (this.isDelayed) {
+      // No event marks the end of the delay, so every tick tries again.
+      this.#wakeAt = 0;
+      return;
+    }
     // No claim could be granted before the memos are filled anyway.
     if (this.#init.replica.isPreparing) return this.#planInNextTurn();
     const now = this.#init.replica.stamp();

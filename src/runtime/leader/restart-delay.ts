@@ -44,7 +44,17 @@ export class RestartDelay {
   /** Whether the wait is over and work may be assigned. */
   get isOver(): boolean {
     this.#isOver ||= this.#hasSeen();
-    return this.#isOver;
+    return this.#isOver && !this.#isMeetingPeer();
+  }
+
+  /** A disk image from before anyone joined names no other node, but a peer may have newer state. */
+  #isMeetingPeer(): boolean {
+    const context = this.#context;
+    const { config, hasFollowed, state } = this.#replica;
+    const { seekMs, seekStepMs } = context.timing;
+    if (context.now() - context.startedAt >= seekMs + seekStepMs) return false;
+    if (hasFollowed || config.voters.length > 1 || config.standbys.length > 0) return false;
+    return context.ports.transport.peers().length > 0 && mayStartEffects(state);
   }
 
   #hasSeen(): boolean {

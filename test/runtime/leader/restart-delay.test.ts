@@ -53,14 +53,14 @@ test('the only voter waits for a removed standby whose session is still open', (
 });
 
 /** A node that started a second ago, with a clock that is an hour ahead of the log. */
-function justStarted(more: object = {}) {
+function justStarted(more: object = {}, peers: string[] = []) {
   const { timing } = resolveOptions({}, {});
   const { state } = new TestCell();
   const config = { voters: ['a'], standbys: ['b'] };
   const acks: { matchIndex: number }[] = [];
   // The leader's own term begins at index 10.
   const raft = { progress: () => acks, term: 7, termAt: (index: number) => (index < 10 ? 3 : 7) };
-  const ports = { clock: { wall: () => state.now + 3_600_000 } };
+  const ports = { clock: { wall: () => state.now + 3_600_000 }, transport: { peers: () => peers } };
   const context = {
     self: 'a',
     timing,
@@ -71,7 +71,11 @@ function justStarted(more: object = {}) {
     now: () => 1000,
   };
   const replica = { state, config, raft, ...more } as unknown as Replica;
-  return { acks, elect: () => new RestartDelay(context as unknown as NodeContext, replica) };
+  return {
+    acks,
+    context,
+    elect: () => new RestartDelay(context as unknown as NodeContext, replica),
+  };
 }
 
 test('a node that has followed another leader since it started does not wait', () => {
@@ -98,4 +102,18 @@ test('a standby that has only acknowledged earlier entries may still have a newe
   const { acks, elect } = justStarted();
   acks.push({ matchIndex: 9 });
   assert.equal(elect().isOver, false);
+});
+
+test('a voter that knows of nobody waits briefly with its effects once a peer connects', () => {
+  const config = { voters: ['a'], standbys: [] };
+  const cell = new TestCell();
+  const peers: string[] = [];
+  const { context, elect } = justStarted({ state: cell.state, config }, peers);
+  const delay = elect();
+  peers.push('b');
+  assert.equal(delay.isOver, true, 'no effect could start');
+  cell.submit([module('deploy', [], { effectful: true })]);
+  assert.equal(delay.isOver, false);
+  context.now = () => 3000;
+  assert.equal(delay.isOver, true);
 });
