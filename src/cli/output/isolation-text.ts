@@ -15,5 +15,5 @@ export function isolationText({ moduleUser, noLocalTrust }: Capabilities): strin
     moduleUser === undefined
       ? "modules run as the node's user and can read the cluster key"
       : `modules run as ${moduleUser}`;
-  return noLocalTrust ? `${modules}; every TCP client needs a token` : modules;
+  return noLocalTrust ? modules : `${modules}; local TCP clients need no token`;
 }

@@ -281,10 +281,7 @@ test(
       await t.test('node view says what is enforced', async () => {
         const view = await machine.run(`skein node view guest --data-dir ${DATA_DIR}`);
         assert.match(view, /Limits.* memory, CPU shares and the number of processes are enforced/);
-        assert.match(
-          view,
-          /Isolation.* modules run as skein-module; every TCP client needs a token/,
-        );
+        assert.match(view, /Isolation.* modules run as skein-module$/m);
       });
 
       await t.test("the node's process is still the same", async () => {
