@@ -5,6 +5,7 @@ import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import type { TestContext } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
+import { httpTokenFor } from '../../../src/client/connection/http-token.ts';
 import { repository } from './pages.ts';
 import { nodeProgram } from '../../support/built.ts';
 import { plainEnvironment } from '../../support/environment.ts';
@@ -14,6 +15,8 @@ export type Environment = Readonly<Record<string, string>>;
 export interface ClusterOfOne {
   readonly name: string;
   readonly httpPort: string;
+  /** The header with the node's own token. */
+  readonly authorization: string;
   /** Stops the node with two signals, which skips the drain, and returns its exit code. */
   stop(): Promise<number | null>;
 }
@@ -56,7 +59,9 @@ export async function startNode(t: TestContext, env: Environment): Promise<Clust
     child.kill('SIGTERM');
     return (await ended)[0];
   };
-  return { name: String(told['node']), httpPort: new URL(String(told['httpUrl'])).port, stop };
+  const url = new URL(String(told['httpUrl']));
+  const authorization = `Bearer ${httpTokenFor(url, privately(env))}`;
+  return { name: String(told['node']), httpPort: url.port, authorization, stop };
 }
 
 /** Returns the `node-started` event from a node's log. */

@@ -152,7 +152,7 @@ modules:
 
 test('commands accept the names of runs and items that a real node shows [full]', async (t) => {
   const bed = new TestBed(t);
-  const { httpPort } = await startNode(t, bed.env);
+  const { httpPort, authorization } = await startNode(t, bed.env);
   const skein = async (command: string, expected = 0): Promise<string> => {
     const words = command.split(' ').map((word) => (word === 'ITEM' ? 'train (1, 8)' : word));
     const { code, stdout, stderr } = await bed.run(words, { now: Date.now });
@@ -184,7 +184,9 @@ test('commands accept the names of runs and items that a real node shows [full]'
   assert.match(await skein('runs results nightly ITEM'), /^train \(1, 8\) +1 +8 /m);
   const written = async (module: string, query = ''): Promise<string> => {
     const run = `http://127.0.0.1:${httpPort}/api/v1/runs/latest`;
-    const spec = await fetch(`${run}/modules/${module}/spec${query}`);
+    const spec = await fetch(`${run}/modules/${module}/spec${query}`, {
+      headers: { authorization },
+    });
     return ((await spec.json()) as { written: string }).written;
   };
   assert.match(await written('train', '?display=true'), /rate \$\{\{ matrix\.lr \}\}/);

@@ -19,7 +19,7 @@ modules:
 test('`skein trigger` follows a repository [full]', { skip }, async (t) => {
   const bed = new TestBed(t);
   const repository = checkout(await home(t), 'app', { 'skein.yaml': PIPELINE });
-  const { httpPort } = await startNode(t, bed.env);
+  const { httpPort, authorization } = await startNode(t, bed.env);
   const skein = async (command: string, succeeds = true): Promise<string> => {
     const { code, stdout, stderr } = await bed.run(command.split(' '), { now: Date.now });
     assert.equal(code === 0, succeeds, `${command}: ${stdout}${stderr}`);
@@ -29,7 +29,7 @@ test('`skein trigger` follows a repository [full]', { skip }, async (t) => {
     const [method, path] = route.split(' ') as [string, string];
     const headers = {
       'content-type': 'application/json',
-      ...(token && { authorization: `Bearer ${token}` }),
+      authorization: token === undefined ? authorization : `Bearer ${token}`,
     };
     const response = await fetch(`http://127.0.0.1:${httpPort}/api/v1/${path}`, {
       method,
@@ -123,6 +123,7 @@ test('`skein trigger` follows a repository [full]', { skip }, async (t) => {
     assert.match(await skein('trigger view app --pipeline', false), /stores no pipeline/);
     const spec = await fetch(
       `http://127.0.0.1:${httpPort}/api/v1/runs/latest/modules/pipeline/spec`,
+      { headers: { authorization } },
     );
     assert.match(await spec.text(), /^(?!.*stands in).*"command":""/s);
   });
@@ -153,6 +154,8 @@ test('`skein trigger` follows a repository [full]', { skip }, async (t) => {
     const request = { url, tokenSecret: 'KEY', pollMs: 0 };
     assert.equal((await send('POST triggers:follow', request, token)).status, 403);
     assert.equal(seen.length, 0);
+    const waiver = { url: repository, name: 'forks', trustsForks: true };
+    assert.match((await send('POST triggers:follow', waiver, token)).detail!, /Only an admin/);
     assert.match((await send('POST triggers:follow', request)).detail!, /is stored, but/);
     assert.match(String(seen[0]), /^Basic /);
   });

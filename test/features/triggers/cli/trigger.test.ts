@@ -32,7 +32,7 @@ modules:
 
 test('`skein trigger` manages triggers on a running node [full]', async (t) => {
   const bed = new TestBed(t);
-  const { httpPort } = await startNode(t, bed.env);
+  const { httpPort, authorization } = await startNode(t, bed.env);
   const write = (name: string, text: string): void => writeFileSync(join(bed.home, name), text);
   const skein = async (command: string, expected = 0): Promise<string> => {
     const { code, stdout, stderr } = await bed.run(command.split(' '), { now: Date.now });
@@ -260,7 +260,7 @@ test('`skein trigger` manages triggers on a running node [full]', async (t) => {
     const run = async (key: string, body: object) => {
       const reply = await fetch(`http://127.0.0.1:${httpPort}/api/v1/triggers/edit:run`, {
         method: 'POST',
-        headers: { 'content-type': 'application/json', 'idempotency-key': key },
+        headers: { 'content-type': 'application/json', 'idempotency-key': key, authorization },
         body: JSON.stringify(body),
       });
       return (await reply.json()) as { runId?: string; code?: string };
