@@ -127,7 +127,7 @@ scenario('the options of jobs', { size: 3 }, async (cluster, step) => {
     const job = await skein.trigger('version', 1, { delay: '1ms', mutex: 'user' });
     await assert.rejects(job.result());
     for (const text of [cli(`runs view ${job.id}`), cli(`runs rerun ${job.id}`, 1)])
-      assert.match(text, /trigger add FILE --all[^]*skein run 'FILE#version' --resume/);
+      assert.match(text, /trigger add FILE --all[^]*skein runs rerun \w+ --failed/);
     const assertMutex = async (): Promise<void> => {
       const { modules } = await node.get<RunSpec>('/api/v1/runs/latest/spec');
       assert.deepEqual(modules[0]!.policy?.limits, [{ key: 'user', max: 1 }]);
