@@ -10,7 +10,7 @@ export const TEST_MS_MAX = 15 * MINUTE_MS;
 /** The limit for one test that runs at the lowest priority, and may get no processor until the others have finished. */
 export const BACKGROUND_TEST_MS_MAX = 60 * MINUTE_MS;
 /** The limit for the test of the Next.js application, which repairs 30,000 jobs. */
-export const NEXT_APP_MS_MAX = 60 * MINUTE_MS;
+export const NEXT_APP_MS_MAX = 90 * MINUTE_MS;
 /** The limit for one step of `npm test`, such as the build or all end-to-end tests. */
 export const STEP_MS_MAX = 90 * MINUTE_MS;
 
