@@ -77,6 +77,7 @@ test('every node advertises each built-in tool that does not depend on its host'
     'ENGINE',
     'SANDBOX',
     'FIXED_PATH',
+    'ISOLATION',
     'PACKAGES',
     'MUSL',
     'GLIBC',
