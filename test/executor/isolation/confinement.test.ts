@@ -97,10 +97,7 @@ test('`doctor` warns if only some nodes isolate modules', () => {
     checksOf({}, {}).join('\n'),
     /^skip not enforced.*\nskip .*can read the cluster key; local TCP clients need no token$/,
   );
-  assert.match(
-    checksOf(isolated, isolated).join('\n'),
-    /^pass .*\npass modules run as job$/,
-  );
+  assert.match(checksOf(isolated, isolated).join('\n'), /^pass .*\npass modules run as job$/);
   assert.match(checksOf(isolated, { slots: 0 }, isolated)[1]!, /^warn only some .* on n1$/);
   assert.match(checksOf({}, isolated)[1]!, /^warn only some .* on n0$/);
 });
