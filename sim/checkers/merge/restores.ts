@@ -150,7 +150,10 @@ export class RestoreChecker implements Checker {
   #whyReissued(state: CellState, loss: string): 'reissued' | undefined {
     if (!this.#onceLost.has(loss)) return undefined;
     const [key, runId] = [...this.#promised].find((one) => runHasId(...one).loss === loss) ?? [];
-    const owner = runId && findRun(state, runId)?.requestKey;
+    // The other run may have been removed since, but its ID still cannot name this one.
+    const [promisedToo] =
+      [...this.#promised].find((one) => one[0] !== key && one[1] === runId) ?? [];
+    const owner = promisedToo ?? (runId && findRun(state, runId)?.requestKey);
     return owner && owner !== key ? 'reissued' : undefined;
   }
 }
