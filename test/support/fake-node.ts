@@ -292,6 +292,10 @@ export class FakeNode extends UnfakedApi implements RuntimeNodeApi {
     return end;
   }
 
+  startBefore(): undefined {
+    return undefined;
+  }
+
   followAll(
     afterSequence: number | undefined,
     listener: (events: readonly (RunEvent | ClusterEvent)[]) => void,

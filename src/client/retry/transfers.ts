@@ -123,7 +123,7 @@ export interface Subscription {
   /** Returns the headers of the next connection, such as `last-event-id`. */
   readonly headers?: () => Readonly<Record<string, string>>;
   /** Is called with true when a connection opens, and with false when it ends. */
-  readonly onConnection?: (isOpen: boolean, socket: IncomingMessage['socket']) => void;
+  readonly onConnection?: (isOpen: boolean, response: IncomingMessage) => void;
 }
 
 /** Returns the attempt of an event stream, which fails unless it includes the `final` event. */
@@ -163,7 +163,7 @@ export function streamAttempt(
     const stopSearch = turn.isLastResort ? leaveForMajority(response) : undefined;
     let isComplete = false;
     try {
-      onConnection?.(true, response.socket);
+      onConnection?.(true, response);
       for await (const event of eventsIn(response)) {
         turn.progressed();
         isComplete ||= event.event === 'final';
@@ -171,7 +171,7 @@ export function streamAttempt(
       }
     } finally {
       stopSearch?.();
-      onConnection?.(false, response.socket);
+      onConnection?.(false, response);
     }
     if (isComplete) return;
     // The stream was connected until now, even if it carried no events for a long time.

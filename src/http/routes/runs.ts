@@ -282,16 +282,25 @@ export const runOperations = [
     role: 'viewer',
     scoped: 'read',
     description:
-      'With `cluster=true` it also sends `node` (`change` is `came`, `left`, `lost`, `drained` or `undrained`), `cell` (`leads` or `voters`) and `queue` (`paused` or `resumed`), which are replayed after `Last-Event-ID`. It also sends `status` (the cluster status) and `nodes` (new or changed `nodes`, and the IDs of those that are `gone`; with `complete`, `nodes` lists them all), at the start and on every change, without an ID; and a comment every second. Otherwise, with `Prefer: events=final`, the node may send only the ends of runs, with their `values`.',
-    headers: { ...events.headers, Prefer: preferencesSchema },
+      'With `cluster=true` it also sends `node` (`change` is `came`, `left`, `lost`, `drained` or `undrained`), `cell` (`leads` or `voters`) and `queue` (`paused` or `resumed`), which are replayed after `Last-Event-ID`. It also sends `status` (the cluster status) and `nodes` (new or changed `nodes`, and the IDs of those that are `gone`; with `complete`, `nodes` lists them all), at the start and on every change, without an ID; and a comment every second. Otherwise, with `Prefer: events=final`, the node may send only the ends of runs, with their `values`. `X-Skein-Ends-From: RUN` then asks it to replay them from that run on, as far as `X-Skein-Awaited-Runs` justifies. The response names the first run covered, in the same header.',
+    headers: {
+      ...events.headers,
+      Prefer: preferencesSchema,
+      'X-Skein-Ends-From': z.string(),
+      'X-Skein-Awaited-Runs': sequenceSchema,
+    },
     query: allEventsQuerySchema,
     handle: ({ runStreams }, { query, headers, reply }) => {
       const after = headers['Last-Event-ID'] ?? query.after;
       const triggers = readableTriggers(callerOf(reply.request));
       const extras = { valuesOf: query.valuesOf, triggers };
+      const replay = {
+        from: headers['X-Skein-Ends-From'],
+        awaited: headers['X-Skein-Awaited-Runs'],
+      };
       if (query.cluster === 'true') runStreams.followAll(reply, after, extras);
       else if (headers.Prefer?.includes('events=final') === true)
-        runStreams.follow(reply, '', after, 'summary', { ...extras, runValues: true }, 'end');
+        runStreams.followEnds(reply, after, replay, extras);
       else runStreams.follow(reply, '', after, 'summary', extras);
     },
   }),

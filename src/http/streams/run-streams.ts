@@ -4,6 +4,7 @@
  * disconnected, and can resume from the ID of its last event.
  */
 import type { FastifyReply } from 'fastify';
+import { ENDS_FROM_HEADER } from '../../api/run-ends.ts';
 import { isSkeinError } from '../../errors.ts';
 import type { RuntimeNodeApi } from '../../runtime/node-api.ts';
 import { isRunFinal } from '../../core/cell/state/state.ts';
@@ -62,6 +63,26 @@ export class RunStreams {
     const { stream, backlog } = this.#open(reply, () => unwatch());
     const unwatch = this.#api.follow(runId, after, (events) => backlog.add(events), scope);
     this.#begin(stream, backlog, unwatch, runId, final, extras);
+  }
+
+  /**
+   * Streams the ends of all runs, with their values.
+   * @param after If it is given, the request for a replay (`api/run-ends.ts`) is ignored.
+   * @throws SkeinError LIMIT_EXCEEDED
+   */
+  followEnds(
+    reply: FastifyReply,
+    after: number | undefined,
+    {
+      from,
+      awaited = 1,
+    }: { readonly from: string | undefined; readonly awaited: number | undefined },
+    extras: EventExtras,
+  ): void {
+    const start =
+      after === undefined && from !== undefined ? this.#api.startBefore(from, awaited) : undefined;
+    if (start !== undefined) reply.raw.setHeader(ENDS_FROM_HEADER, start.runId);
+    this.follow(reply, '', start?.after ?? after, 'summary', { ...extras, runValues: true }, 'end');
   }
 
   /**

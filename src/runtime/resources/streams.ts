@@ -51,6 +51,8 @@ export function streamsApi(client: ClusterClient, runtime: NodeRuntime) {
     follow,
     watch: (run, after, listener) => oneByOne((told) => follow(run, after, told), listener),
     followAll: (after, listener) => runtime.watches.followAll(after, listener),
+    /** Returns where to follow all runs from, so as to miss no event of this run or a later one. */
+    startBefore: (runId: string, awaited: number) => runtime.watches.startBefore(runId, awaited),
 
     async *log(run, module, options = {}) {
       const { signal } = options;

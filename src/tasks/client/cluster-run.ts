@@ -35,7 +35,7 @@ export class ClusterRun<R> implements Run<R> {
   readonly #origin: Origin;
   readonly #submittedAt: number | undefined;
 
-  /** @param submittedAt See `AwaitedRun`. */
+  /** @param submittedAt See `StreamedRun`. */
   constructor(connection: Connection, id: string, origin: Origin, submittedAt?: number) {
     this.id = id;
     this.#connection = connection;

@@ -175,7 +175,7 @@ class ClusterClient {
   }
 
   #runOf({ runId, duplicate, sentAt }: Started, origin: Origin): Run<unknown> {
-    return new ClusterRun(this.#connection, runId, origin, duplicate ? undefined : sentAt);
+    return new ClusterRun(this.#connection, runId, origin, duplicate ? -Infinity : sentAt);
   }
 
   #submit(work: Work, { key, signal }: RunOptions, isAwaited = false): Promise<Started> {

@@ -7,6 +7,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Client } from '../../client/client.ts';
 import { backoffMs } from '../../core/lib/backoff.ts';
 import type { RunJson } from '../../http/views/runs.ts';
+import type { StreamedRun } from './replay.ts';
 import { hasEnded } from './run-facts.ts';
 import type { RunReader } from './run-reader.ts';
 import { LINGER_MS, SharedStream, type Ending } from './shared-stream.ts';
@@ -20,12 +21,9 @@ const POLL_MS_MAX = 60_000;
 /** The more runs wait, the later each is polled, so that polls do not add to a backlog. */
 const POLL_MS_PER_RUN = 20;
 
-export interface AwaitedRun {
-  readonly id: string;
+export interface AwaitedRun extends StreamedRun {
   /** The name of the run, if this client has submitted it. */
   readonly name?: string | undefined;
-  /** The value of `performance.now()` before the submission, if that has created the run. */
-  readonly submittedAt?: number | undefined;
   /** Set if the view of the run is too large to be sent with its end. */
   readonly isLarge?: boolean;
 }
@@ -102,17 +100,18 @@ export class RunWaiter {
   }
 
   async #onSharedStream(run: AwaitedRun, signal: AbortSignal | undefined): Promise<Ending> {
+    const { submittedAt } = run;
     let { id } = run;
     for (let round = 0; ; round++) {
       signal?.throwIfAborted();
       const { promise, resolve } = Promise.withResolvers<Ending | undefined>();
       const wake = (): void => resolve(undefined);
-      const unsubscribe = this.#shared.subscribe(id, run.name, resolve);
+      const unsubscribe = this.#shared.subscribe({ id, submittedAt }, run.name, resolve);
       const firstPollMs = POLL_MS_MIN + POLL_MS_PER_RUN * this.#shared.awaitedRuns;
       const timer = setTimeout(wake, backoffMs(firstPollMs, POLL_MS_MAX, round));
       signal?.addEventListener('abort', wake);
       try {
-        if (round > 0 || !this.#shared.covers(run.submittedAt ?? 0)) {
+        if (round > 0 || !this.#shared.covers(run)) {
           const { phase, runId } = await this.#reader.summary(id, signal);
           if (hasEnded(phase)) return { phase };
           // Events carry the full ID, which a merge can change.

@@ -1,13 +1,19 @@
 /**
  * One stream that reports the end of any number of runs. It lingers when nobody uses it, so that
  * calls that come one at a time share it too. It does not keep the process alive then.
+ *
+ * A connection asks the node to replay the ends since the oldest run that is awaited, so the runs of
+ * a burst need no request each, also after a failover.
  */
+import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
-import { setTimeout as pause } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
+import { ENDS_FROM_HEADER } from '../../api/run-ends.ts';
 import type { Client } from '../../client/client.ts';
 import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import type { RunEventJson } from '../../http/views/events.ts';
 import type { RunJson } from '../../http/views/runs.ts';
+import { isAtOrAfter, replayHeaders, type StreamedRun } from './replay.ts';
 import { hasEnded } from './run-facts.ts';
 
 /** What is known about a run when it ends. The optional parts save a request. */
@@ -22,6 +28,7 @@ export interface Ending {
 type Listener = (ending: Ending | undefined) => void;
 
 interface Subscription {
+  readonly run: StreamedRun;
   readonly listeners: Set<Listener>;
 }
 
@@ -32,8 +39,10 @@ const RECENT_END_LENGTH_MAX = 8192;
 export const LINGER_MS = 2000;
 /** An unused stream closes after this many ends of other runs, which cost more than a new stream. */
 const UNUSED_ENDS_MAX = 8;
-/** A submission waits at most this long for the stream. A run that overtakes it is polled. */
+/** A submission waits at most this long for the stream. A run that overtakes it may be polled. */
 const OPENING_MS_MAX = 100;
+/** Subscribers rely on a new stream for this long. If it is not open by then, they poll. */
+const REPLAY_WAIT_MS_MAX = 2000;
 
 export class SharedStream {
   readonly #client: Client;
@@ -43,6 +52,10 @@ export class SharedStream {
   #socket: Socket | undefined;
   /** Every end since this value of `performance.now()` is remembered. */
   #coveredSince = Infinity;
+  /** The ends of this run and of all later ones are remembered too, or are still to come. */
+  #coveredFrom: string | undefined;
+  /** Is set while subscribers rely on a stream that has not opened yet. */
+  #replayWait: NodeJS.Timeout | undefined;
   #users = 0;
   #unusedEnds = 0;
   #linger: NodeJS.Timeout | undefined;
@@ -63,9 +76,11 @@ export class SharedStream {
     return this.#subscriptions.size;
   }
 
-  /** Whether a subscriber learns of any end since this value of `performance.now()`. */
-  covers(since: number): boolean {
-    return this.#coveredSince < since;
+  /** Whether a subscriber to this run will receive its end, or be woken if it may miss it. */
+  covers({ id, submittedAt }: StreamedRun): boolean {
+    if (submittedAt === undefined) return false;
+    if (this.#replayWait !== undefined || this.#coveredSince < submittedAt) return true;
+    return this.#coveredFrom !== undefined && isAtOrAfter(id, this.#coveredFrom);
   }
 
   /**
@@ -88,8 +103,10 @@ export class SharedStream {
   }
 
   /** Is like `hold`, and reports the end of one run. */
-  subscribe(runId: string, name: string | undefined, listener: Listener): () => void {
+  subscribe(run: StreamedRun, name: string | undefined, listener: Listener): () => void {
+    const runId = run.id;
     const { listeners } = getOrCreate(this.#subscriptions, runId, () => ({
+      run,
       listeners: new Set<Listener>(),
     }));
     listeners.add(listener);
@@ -123,31 +140,49 @@ export class SharedStream {
     this.opening = this.#hasFailedToOpen
       ? undefined
       : Promise.race([opened.promise, pause(OPENING_MS_MAX, undefined, { ref: false })]);
+    if (!this.#hasFailedToOpen)
+      this.#replayWait = setTimeout(() => {
+        this.#replayWait = undefined;
+        this.#wakeUncovered();
+      }, REPLAY_WAIT_MS_MAX).unref();
     this.#hasFailedToOpen = true;
     const query = name === undefined ? '' : `?valuesOf=${encodeURIComponent(name)}`;
     const events = this.#client.subscribe(`/api/v1/events${query}`, {
       signal,
-      headers: () => ({ prefer: 'events=final' }),
+      headers: () => this.#headers(),
       // The subscribers also poll, and those requests report any lasting problem.
       patience: { ms: Infinity, alsoRetries: () => true },
-      onConnection: (isOpen, socket) => {
+      onConnection: (isOpen, response) => {
         if (signal.aborted) return;
         if (isOpen) this.#hasFailedToOpen = false;
         if (this.#users === 0) return this.#close();
-        this.#connectionChanged(isOpen ? socket : undefined);
+        this.#connectionChanged(isOpen ? response : undefined);
         opened.resolve();
       },
     });
+    // The other runs of a burst are subscribed to within this turn.
+    await nextTurn();
     for await (const { data } of events) if (!signal.aborted) this.#receive(data);
   }
 
-  #connectionChanged(socket: Socket | undefined): void {
-    this.#socket = socket;
-    this.#coveredSince = socket === undefined ? Infinity : performance.now();
+  #headers(): Record<string, string> {
+    const awaited = Array.from(this.#subscriptions.values(), ({ run }) => run);
+    return { prefer: 'events=final', ...replayHeaders(awaited) };
+  }
+
+  #connectionChanged(response: IncomingMessage | undefined): void {
+    clearTimeout(this.#replayWait);
+    this.#replayWait = undefined;
+    this.#socket = response?.socket;
+    this.#coveredSince = response === undefined ? Infinity : performance.now();
+    this.#coveredFrom = response?.headers[ENDS_FROM_HEADER]?.toString();
     this.#recentEnds.clear();
-    if (socket === undefined) return;
-    for (const { listeners } of this.#subscriptions.values())
-      for (const listener of listeners) listener(undefined);
+    if (response !== undefined) this.#wakeUncovered();
+  }
+
+  #wakeUncovered(): void {
+    for (const { run, listeners } of this.#subscriptions.values())
+      if (!this.covers(run)) for (const listener of listeners) listener(undefined);
   }
 
   #receive(data: string): void {
@@ -165,5 +200,6 @@ export class SharedStream {
     const [oldest, { at }] = this.#recentEnds.entries().next().value!;
     this.#recentEnds.delete(oldest);
     this.#coveredSince = Math.max(this.#coveredSince, at);
+    this.#coveredFrom = undefined;
   }
 }

@@ -6,15 +6,19 @@ import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import type { ClientRequest } from 'node:http';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import { connect, type TaskClient } from 'skein/tasks';
+import { connect, type ConnectOptions, type TaskClient } from 'skein/tasks';
 import type { BatchAnswerJson } from '../../../src/http/submissions/job-batch.ts';
+import type { TaskListJson } from '../../../src/http/views/queue.ts';
 import { skein as cli } from '../support/features/limited-tokens.ts';
 import { LAST_RELEASE } from '../../protocol/releases.ts';
 import { released } from '../support/released.ts';
 import { scenario } from '../support/scenario.ts';
+import type { TestNode } from '../support/test-node.ts';
+import { until } from '../support/until.ts';
 import { echo, gated } from './client-tasks.ts';
 
 const TASKS = join(import.meta.dirname, 'client-tasks.ts');
+const FIRST_BURST_JOBS = 100;
 const old = released(LAST_RELEASE.commit);
 
 const requests: string[] = [];
@@ -33,6 +37,28 @@ async function call(client: TaskClient, n: number): Promise<unknown> {
 
 async function checkBurst(client: TaskClient, count: number): Promise<void> {
   assert.deepEqual(await Promise.all(range(count).map((n) => call(client, n))), range(count));
+}
+
+/**
+ * Triggers jobs with a new client, and asks for their results only when they have all ended. Checks
+ * that hardly any is polled, which happens if an end takes seconds to arrive.
+ */
+async function checkFirstBurst(
+  options: ConnectOptions,
+  node: TestNode,
+  meanwhile?: () => Promise<unknown>,
+): Promise<void> {
+  const client = connect(options);
+  const runs = await Promise.all(range(FIRST_BURST_JOBS).map((n) => client.trigger('echo', n)));
+  await until('the jobs have ended', async () => {
+    const { tasks } = await node.get<TaskListJson>('/api/v1/queue/tasks');
+    return tasks.every(({ ready, executing }) => ready + executing === 0);
+  });
+  await meanwhile?.();
+  requests.length = 0;
+  assert.deepEqual(await Promise.all(runs.map((run) => run.result())), range(FIRST_BURST_JOBS));
+  const polls = requests.filter((path) => path.includes('/table'));
+  assert.ok(polls.length <= FIRST_BURST_JOBS / 4, `${polls.length} polls`);
 }
 
 const codeOf = (error: unknown) => (error as { code: string }).code;
@@ -61,6 +87,14 @@ scenario('bursts of jobs', { size: 3, profile: 'default' }, async (cluster, step
       [],
     );
   });
+
+  await step(
+    'get the results of a first burst from the stream, with a `--start` token',
+    async () => {
+      const token = await cli(cluster, leader, 'token create producer --start echo --param input');
+      await checkFirstBurst({ api, token }, leader);
+    },
+  );
 
   await step('keep their own keys, options, refusals and cancellations', async () => {
     const gate = cluster.newDirectory();
@@ -162,6 +196,21 @@ scenario('bursts of jobs on a node of the last release', { skip: old.skip }, asy
   await checkBurst(skein, 100);
   for (const n of range(4)) assert.equal(await call(skein, n), n);
 });
+
+scenario(
+  'a first burst beside a leader of the last release',
+  { skip: old.skip },
+  async (cluster) => {
+    const leader = await cluster.launch('old', { program: old.program, bootstrap: [] });
+    await cluster.ready();
+    const [first, second] = [await cluster.launch('first'), await cluster.launch('second')];
+    await cluster.ready();
+    await cli(cluster, leader, `trigger add ${TASKS}#echo`);
+    const api = [(await first.status()).httpUrl, (await second.status()).httpUrl];
+    // Another node replays the ends than the one that has accepted the jobs.
+    await checkFirstBurst({ api, token: first.token }, second, () => cluster.kill(first));
+  },
+);
 
 /** Runs a program with the `skein/tasks` of the checkout that contains `cwd`. */
 function evaluate(cwd: string, program: string, argument: string) {

@@ -5,7 +5,7 @@ import test, { type TestContext } from 'node:test';
 import type { Client } from '../../../src/client/client.ts';
 import { LINGER_MS, SharedStream } from '../../../src/tasks/client/shared-stream.ts';
 
-type OnConnection = (isOpen: boolean, socket?: Socket) => void;
+type OnConnection = (isOpen: boolean, response?: object) => void;
 
 /**
  * Returns a function that makes one call on a new connection of the same shared stream, and returns
@@ -24,7 +24,7 @@ function newCaller(t: TestContext): (connection: 'opens' | 'fails' | 'hangs') =>
     const waits = stream.opening !== undefined;
     const onConnection = attempts.pop();
     assert.ok(onConnection);
-    if (connection === 'opens') onConnection(true, new Socket());
+    if (connection === 'opens') onConnection(true, { socket: new Socket(), headers: {} });
     if (connection === 'fails') onConnection(false);
     release();
     t.mock.timers.tick(LINGER_MS);

@@ -96,6 +96,12 @@ export function runNumberOfShort(cell: CellId, short: string): RunNumber | undef
   return digitsFor(run) === short.length ? run : undefined;
 }
 
+/** Decodes a complete run id. Returns undefined if it is not an id of this cell. */
+export function runNumberOfId(cell: CellId, id: string): RunNumber | undefined {
+  const parts = parseRunId(id);
+  return parts.cell === cell ? runNumberOfShort(cell, parts.short) : undefined;
+}
+
 /**
  * Yields the run numbers up to `highest` whose short ids begin with `prefix`. Each digit that the
  * prefix lacks makes that 32 times as many, and `completionsOf` counts them.

@@ -34,6 +34,8 @@ const EVENTS_MAX = 50_000;
 const BEHIND_MAX = 1_000_000;
 /** An upper bound on the number of events that one log entry causes. */
 const EVENTS_PER_ENTRY = 2 ** 20;
+/** Replaying the ends of runs in this many entries costs about as much as a request for one run. */
+const REPLAYED_ENTRIES_PER_RUN = 50;
 /** The number of events delivered per batch. */
 const BATCH_EVENTS = 256;
 /** The number of batches cached for other watchers of the same topic. */
@@ -136,6 +138,12 @@ export interface FeedInit {
   /** Runs the callback in a later event loop turn. */
   readonly later: (callback: () => void) => void;
   readonly stepsPerTurn: number;
+}
+
+/** The sequence number after which a run, and all later runs, have their events. */
+export interface FeedStart {
+  readonly run: RunNumber;
+  readonly after: number;
 }
 
 export class EventFeed {
@@ -267,6 +275,20 @@ export class EventFeed {
       }
     }
     this.#tell();
+  }
+
+  /**
+   * Returns the point from which a watcher receives every event of `wanted` and of all later runs.
+   * It begins with a later run if the history is shorter, or too long for what it saves.
+   * @param awaited The number of runs that the watcher would otherwise have to request.
+   */
+  startBefore(wanted: RunNumber, awaited: number, state: CellState): FeedStart {
+    const { appliedIndex, lineage } = state;
+    const next = appliedIndex + 1;
+    const retained = Math.ceil((this.#whole + 1) / EVENTS_PER_ENTRY) - lineage.eventShift;
+    const affordable = next - awaited * REPLAYED_ENTRIES_PER_RUN;
+    const run = Math.min(next, Math.max(wanted, retained, affordable));
+    return { run, after: (run + lineage.eventShift) * EVENTS_PER_ENTRY - 1 };
   }
 
   /**

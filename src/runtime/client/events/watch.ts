@@ -2,8 +2,9 @@
  * Event subscriptions on any node. They are served from the local feed if the node stores the log,
  * and otherwise by a node that does.
  */
-import type { CellId, NodeId, RunNumber } from '../../../core/lib/ids.ts';
+import type { CellId, NodeId, RunId, RunNumber } from '../../../core/lib/ids.ts';
 import type { CellState } from '../../../core/cell/state/state.ts';
+import { runIdOf, runNumberOfId } from '../../../core/cell/spec/run-id.ts';
 import type { Json } from '../../../core/cell/spec/types.ts';
 import type { WorkMessage } from '../../../protocol/messages.ts';
 import type { ClusterEvent, RunEvent } from '../../api.ts';
@@ -272,6 +273,22 @@ export class WatchClient {
     listener: (events: readonly (RunEvent | ClusterEvent)[]) => void,
   ): () => void {
     return this.#follow(EVERYTHING, after, listener);
+  }
+
+  /**
+   * Is like `EventFeed.startBefore`, for the ID of a run.
+   * @returns Undefined if this node has no feed of its own.
+   */
+  startBefore(
+    runId: string,
+    awaited: number,
+  ): { readonly runId: RunId; readonly after: number } | undefined {
+    const local = this.#parts.local();
+    if (local === undefined || local.state.cellId === '') return undefined;
+    const { cellId } = local.state;
+    const wanted = runNumberOfId(cellId, runId) ?? Infinity;
+    const { run, after } = local.feed.startBefore(wanted, awaited, local.state);
+    return { runId: runIdOf(cellId, run), after };
   }
 
   #follow(

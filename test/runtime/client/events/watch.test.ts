@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { nodeId, type NodeId } from '../../../../src/core/lib/ids.ts';
+import { advanceEvents } from '../../../../src/core/cell/state/lineage/lineage.ts';
 import type { CellState } from '../../../../src/core/cell/state/state.ts';
 import type { WorkMessage } from '../../../../src/protocol/messages.ts';
 import type { RunEvent } from '../../../../src/runtime/api.ts';
@@ -49,6 +50,31 @@ const phases = (events: readonly RunEvent[]): string[] =>
   events.map(({ type, phase }) => `${type} ${phase}`);
 const rising = (events: readonly RunEvent[]): boolean =>
   events.every(({ sequence }, at) => at === 0 || sequence >= events[at - 1]!.sequence);
+
+test('the event feed starts before a run only while it has all events since', () => {
+  const followed = new Followed();
+  const { feed, cell } = followed;
+  const runs = [followed.submit(), followed.submit(), followed.submit()];
+  for (const run of runs) followed.finish(run, followed.claim(run));
+  const replayFrom = (wanted: number, awaited = 1): [first: number, ends: number] => {
+    const { run, after } = feed.startBefore(wanted, awaited, cell.state);
+    const heard: RunEvent[] = [];
+    feed.watch(0, after, cell.state, (events) => heard.push(...events))();
+    return [run, phases(heard).filter((phase) => phase === 'run succeeded').length];
+  };
+  assert.deepEqual(replayFrom(runs[0]!), [runs[0], 3]);
+  assert.deepEqual(replayFrom(runs[0]!, 0), [cell.index + 1, 0], 'nothing is awaited');
+  assert.deepEqual(replayFrom(cell.index + 100), [cell.index + 1, 0], 'the node is behind');
+  feed.reset(cell.state);
+  assert.deepEqual(replayFrom(runs[0]!), [cell.index + 1, 0], 'after a snapshot');
+
+  const beforeMerge = followed.submit();
+  advanceEvents(cell.state, 0);
+  const afterMerge = followed.submit();
+  followed.finish(afterMerge, followed.claim(afterMerge));
+  assert.deepEqual(replayFrom(beforeMerge), [afterMerge, 1]);
+  assert.deepEqual(replayFrom(afterMerge), [afterMerge, 1]);
+});
 
 test('the event feed reports pausing and resuming both as events and in the current state', () => {
   const followed = new Followed();
