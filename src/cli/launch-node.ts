@@ -1,7 +1,12 @@
 /** Starts a node in this process. What only waits for others begins before the node's code loads. */
 import module from 'node:module';
 import { probeCapabilities } from '../executor/capabilities/capabilities.ts';
-import { shrinkHeap, tuneGcForBuffers, tuneGcForMemory } from '../io/gc-tuning.ts';
+import {
+  shrinkHeap,
+  tuneGcForBuffers,
+  tuneGcForLargeHeap,
+  tuneGcForMemory,
+} from '../io/gc-tuning.ts';
 import { releaseMemoryWhenIdle } from '../io/idle-memory.ts';
 import { EarlySearch } from '../io/libp2p/discovery/early-search.ts';
 import type { StartNode } from '../start/running-node.ts';
@@ -33,6 +38,7 @@ export function nodeLauncher(onAssembled?: () => void): StartNode {
         tuneGcForBuffers();
         releaseMemoryWhenIdle();
         if (options.slots === 0) tuneGcForMemory();
+        else tuneGcForLargeHeap();
       };
       const all = { ...extras, createTransport, earlySearch, beforeJoin, ownsProcess: true };
       const node = await startNode(options, all);

@@ -1,5 +1,6 @@
 /**
- * Tunes garbage collection for file transfers and, on a node without slots, for little memory.
+ * Tunes garbage collection for file transfers, for a large state and, on a node without slots, for
+ * little memory.
  *
  * Buffers live outside the V8 heap, and V8 starts a full mark for every 64 MiB of them. During a
  * transfer that happens ten times a second and uses half of the node's CPU. A V8 flag makes it count
@@ -13,7 +14,7 @@
  * to be faulted in again.
  */
 import { PerformanceObserver } from 'node:perf_hooks';
-import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
+import { getHeapSpaceStatistics, setFlagsFromString, type HeapSpaceInfo } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { usableMemory } from './resources.ts';
 
@@ -35,6 +36,9 @@ const YOUNG_MIB = 8;
 
 /** How much the old generation may grow between full collections. V8 allows up to 300 %. */
 const OLD_GROWTH_PERCENT = 10;
+/** The same on a node with slots, once it has reached `LARGE_HEAP_BYTES`. */
+const LARGE_GROWTH_PERCENT = 30;
+const LARGE_HEAP_BYTES = 128 * 1024 * 1024;
 /**
  * The young generation stops growing once it is seen at this size. It may take twice as much, because
  * V8 commits its second half on demand. V8 allows up to 128 MiB.
@@ -77,8 +81,7 @@ export function tuneGcForMemory(): void {
   let factor = 1;
   setYoungGrowth(factor);
   const observer = new PerformanceObserver(() => {
-    const young = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space')!;
-    const wanted = young.space_size < YOUNG_BYTES_MAX ? 2 : 1;
+    const wanted = spaceNamed('new_space').space_size < YOUNG_BYTES_MAX ? 2 : 1;
     if (wanted !== factor) setYoungGrowth(wanted);
     factor = wanted;
   });
@@ -88,6 +91,25 @@ export function tuneGcForMemory(): void {
     setYoungGrowth(2);
   });
   shrinkHeap();
+}
+
+/**
+ * Limits the growth of a large heap, which V8 would let reach four times its live objects. Like
+ * `tuneGcForBuffers`, this affects the whole process. `tuneGcForMemory` makes it unnecessary.
+ */
+export function tuneGcForLargeHeap(): void {
+  if (!hasTunableGc) return;
+  const observer = new PerformanceObserver(() => {
+    if (spaceNamed('old_space').space_used_size < LARGE_HEAP_BYTES) return;
+    observer.disconnect();
+    setFlagsFromString(`--heap-growing-percent=${LARGE_GROWTH_PERCENT}`);
+    process.prependOnceListener('exit', () => setFlagsFromString('--heap-growing-percent=0'));
+  });
+  observer.observe({ type: 'gc' });
+}
+
+function spaceNamed(name: string): HeapSpaceInfo {
+  return getHeapSpaceStatistics().find(({ space_name }) => space_name === name)!;
 }
 
 function setYoungGrowth(factor: number): void {

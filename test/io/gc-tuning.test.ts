@@ -81,3 +81,29 @@ test(
     assert.ok(after <= 16, `${after} MiB with tuning`);
   },
 );
+
+test(
+  'a large heap is collected before it has doubled',
+  { skip: !hasTunableGc && 'the garbage collector is tuned only on Node.js 24' },
+  () => {
+    const script = `
+      import { tuneGcForLargeHeap } from '${new URL('../../src/io/gc-tuning.ts', import.meta.url).href}';
+      tuneGcForLargeHeap();
+      const kept = [];
+      let most = 0;
+      // Each of the 160 parts has 1 MiB, and lives long enough to reach the old generation.
+      for (let turn = 0; turn < 1000; turn++) {
+        kept[turn % 160] = Array.from({ length: 128 }, () => new Array(1024).fill(0));
+        await new Promise(setImmediate);
+        if (turn === 200) gc();
+        most = Math.max(most, process.memoryUsage().heapUsed);
+      }
+      console.log(most / 2 ** 20);`;
+    const flags = ['--max-semi-space-size=8', '--expose-gc', '--input-type=module', '--eval'];
+    const { stdout, stderr } = spawnSync(process.execPath, [...flags, script], {
+      encoding: 'utf8',
+    });
+    assert.equal(stderr, '');
+    assert.ok(Number.parseFloat(stdout) < 320, `${stdout.trim()} MiB of heap`);
+  },
+);

@@ -776,7 +776,7 @@ export class Replica {
     if (command?.type === 'level') this.#old = undefined;
     if (this.hasChangedOver) recordTerm(this.state, entry, this.raft.configAt(index));
     if (entry.kind === 'noop' || this.#noopTerm === undefined) this.#noopTerm = entry.term;
-    this.#pace.applied(entry);
+    this.#pace.applied(entry, applied?.events);
     this.#preparer.changed();
     const pending = this.#proposals.applied(index);
     const isNew = index > this.#lastAtStartup.index && this.oldLevel === undefined;

@@ -5,6 +5,7 @@
  * about one snapshot's worth of log. Snapshots are taken sooner only if the log would otherwise
  * fill memory, or take long to replay.
  */
+import type { CellEvent } from '../../core/cell/spec/types.ts';
 import type { Bytes } from '../../core/lib/patched-bytes.ts';
 import type { Entry } from '../../core/raft/types.ts';
 import type { StorageTuning } from '../init.ts';
@@ -17,11 +18,13 @@ const SNAPSHOT_LOG_BYTES = 32 * 1024 * 1024;
  * memory.
  */
 const LOG_BYTES_MAX = 128 * 1024 * 1024;
-/**
- * So do this many entries. A short entry takes several times its size in memory, and replaying it
- * takes fifty times as long as reading the same job from a snapshot.
- */
+/** So do this many entries, because a short entry takes several times its size in memory. */
 const LOG_ENTRIES_MAX = 100_000;
+/**
+ * So do this many stored jobs. Replaying one takes fifty times as long as reading it from a snapshot,
+ * and a snapshot encodes only the new pages of jobs.
+ */
+const STORED_JOBS_MAX = 20_000;
 /** The overhead of an entry in addition to its data. */
 const ENTRY_BYTES = 16;
 /** With `savesMemory`, the log stays this many times shorter, at the cost of as many more snapshots. */
@@ -35,6 +38,8 @@ export class SnapshotPace {
   #snapshotBytes = 0;
   /** The size of the entries applied since the newest snapshot was started. */
   #logBytes = 0;
+  /** The number of jobs that those entries have stored. */
+  #storedJobs = 0;
   #isHurried = false;
 
   constructor({
@@ -47,13 +52,15 @@ export class SnapshotPace {
     this.#factor = savesMemory ? SHORT_LOG_FACTOR : 1;
   }
 
-  applied({ data }: Entry): void {
+  applied({ data }: Entry, events: readonly CellEvent[] = []): void {
+    for (const { type } of events) if (type === 'jobStored') this.#storedJobs++;
     this.#logBytes += data.length + ENTRY_BYTES;
   }
 
   /** Records that a snapshot is starting. Later entries count toward the next one. */
   begun(): void {
     this.#logBytes = 0;
+    this.#storedJobs = 0;
     this.#isHurried = false;
   }
 
@@ -72,7 +79,7 @@ export class SnapshotPace {
 
   /** @param entries The number of entries applied since the last snapshot. */
   isDue(entries: number): boolean {
-    if (this.#isHurried) return true;
+    if (this.#isHurried || this.#storedJobs >= STORED_JOBS_MAX) return true;
     const logBytes = this.#factor * this.#logBytes;
     if (this.#factor * entries < this.#entriesMin && logBytes < SNAPSHOT_LOG_BYTES) return false;
     if (this.#factor * entries >= LOG_ENTRIES_MAX) return true;

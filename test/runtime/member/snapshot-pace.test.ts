@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import type { CellEvent } from '../../../src/core/cell/spec/types.ts';
 import type { Entry } from '../../../src/core/raft/types.ts';
 import { SnapshotPace } from '../../../src/runtime/member/snapshot-pace.ts';
 
@@ -53,6 +54,19 @@ test('a large state does not let short entries pile up for the next start to rep
   pace.taken([new Uint8Array(200 * MIB)]);
   apply(pace, 100_000, 250);
   assert.deepEqual([pace.isDue(99_999), pace.isDue(100_000)], [false, true]);
+});
+
+test('a growing backlog leaves at most 20,000 jobs for the next start to replay', () => {
+  const pace = new SnapshotPace();
+  pace.taken([new Uint8Array(100 * MIB)]);
+  const entry: Entry = { index: 1, term: 1, kind: 'command', data: new Uint8Array(250) };
+  const stored = { type: 'jobStored' } as CellEvent;
+  for (let i = 1; i < 20_000; i += 1) pace.applied(entry, [stored]);
+  assert.equal(pace.isDue(19_999), false);
+  pace.applied(entry, [stored]);
+  assert.equal(pace.isDue(20_000), true);
+  pace.begun();
+  assert.equal(pace.isDue(0), false);
 });
 
 test('as the state grows, the total size of all snapshots stays below twice the log size', () => {
