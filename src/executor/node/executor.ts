@@ -121,7 +121,10 @@ class NodeExecutor implements ProcessExecutor {
     exited?: (waiting?: WaitingResult) => void,
   ): void {
     const execution = withNodeSecrets(given, this.#init.confinement?.user);
-    const mask = lazyMaskOf(execution);
+    // A function in the node's own process sees every later change of the environment.
+    const mask = lazyMaskOf(execution, () =>
+      isSupervised({ execution }) ? this.#supervised.credentials : undefined,
+    );
     const active: ActiveExecution = {
       id: this.#nextId++,
       execution,

@@ -1,6 +1,6 @@
 /** Keeps secrets out of an outcome, which is stored in the replicated log and shown to viewers. */
 import type { Json, Outcome } from '../../core/cell/spec/types.ts';
-import type { Execution } from '../../ports/executor.ts';
+import type { Execution, SecretValue } from '../../ports/executor.ts';
 import { credentialsIn } from '../shared/node-credentials.ts';
 import { maskOf, type SecretMask } from '../shared/secret-mask.ts';
 import { ERROR_OUTPUT } from '../shared/error-value.ts';
@@ -11,10 +11,14 @@ import { secretInValue } from '../shared/secret-in-value.ts';
 /**
  * Returns a function that provides the mask for an execution's secrets and the node's credentials.
  * Reading the environment takes longer than a short call, and most calls have nothing to mask.
+ * @param inherited Returns the credentials that the execution can have, if they are known.
  */
-export function lazyMaskOf({ secrets }: Execution): () => SecretMask | undefined {
+export function lazyMaskOf(
+  { secrets }: Execution,
+  inherited: () => readonly SecretValue[] | undefined,
+): () => SecretMask | undefined {
   let made: { readonly mask: SecretMask | undefined } | undefined;
-  return () => (made ??= { mask: maskOf(secrets, credentialsIn(process.env)) }).mask;
+  return () => (made ??= { mask: maskOf(secrets, inherited() ?? credentialsIn(process.env)) }).mask;
 }
 
 /**

@@ -9,7 +9,13 @@ import { isExclusive } from '../../core/cell/spec/policy.ts';
 import type { Outcome } from '../../core/cell/spec/types.ts';
 import type { Fence } from '../../core/lib/ids.ts';
 import { SkeinError, type ErrorCode } from '../../errors.ts';
-import type { Execution, FullDiskReport, KeptDirectory, Progress } from '../../ports/executor.ts';
+import type {
+  Execution,
+  FullDiskReport,
+  KeptDirectory,
+  Progress,
+  SecretValue,
+} from '../../ports/executor.ts';
 import { SIGNAL_SPREAD_MS } from '../../records/limits.ts';
 import { programPath } from '../../programs.ts';
 import { failedOutcome, mergeCancels, timesOf, type ActiveExecution } from './active.ts';
@@ -121,6 +127,10 @@ export class SupervisedExecutions {
   /** The supervisor's process ID, or undefined while there is none. */
   get pid(): number | undefined {
     return this.#link.pid;
+  }
+
+  get credentials(): readonly SecretValue[] | undefined {
+    return this.#link.credentials;
   }
 
   /** Kills the processes left by an earlier start of this node, and has its directories deleted. */

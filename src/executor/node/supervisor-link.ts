@@ -14,11 +14,13 @@ import module from 'node:module';
 import { Socket } from 'node:net';
 import { errorMessage } from '../../errors.ts';
 import { removeTree } from '../../io/disk/remove-tree.ts';
+import type { SecretValue } from '../../ports/executor.ts';
 import type { Note } from '../../ports/observer.ts';
 import { LINE_LENGTH_MAX } from '../shared/limits.ts';
 import { LineReader, LineWriter } from '../shared/lines.ts';
 import type { Line } from '../shared/lines.ts';
 import type { InitHead, NoteHead } from '../shared/messages.ts';
+import { credentialsIn } from '../shared/node-credentials.ts';
 import { confineGit } from './git-boundary.ts';
 import {
   baseEnvironment,
@@ -109,6 +111,8 @@ export class SupervisorLink {
   #onStopped: (() => void)[] = [];
   /** The reason the supervisor cannot be started at the moment. */
   problem = '';
+  /** The credentials in the environment that the supervisor inherits, once one has been started. */
+  credentials: readonly SecretValue[] | undefined;
 
   constructor(init: SupervisorLinkInit) {
     this.#init = init;
@@ -252,6 +256,7 @@ export class SupervisorLink {
     mkdirSync(this.#init.workDir, { recursive: true, mode: 0o700 });
     const workDir = realpathSync(this.#init.workDir);
     const gitEnv = confineGit(workDir, env['GIT_CEILING_DIRECTORIES']);
+    this.credentials = credentialsIn(env);
     this.#workDir = workDir;
     this.#scope = scopeOf(workDir);
     this.#boot = randomBytes(4).toString('hex');

@@ -8,13 +8,18 @@ import { baseEnvironment, environmentOfUser } from '../shared/environment.ts';
 export function withNodeSecrets(execution: Execution, user?: ModuleUser): Execution {
   const { spec, secrets = [] } = execution;
   if (spec.variableSecrets === undefined) return execution;
-  const base = baseEnvironment(process.env);
+  const missing = spec.variableSecrets.filter((name) => !secrets.some((one) => one.name === name));
+  // Reading the whole environment takes longer than a short call.
+  const base = baseEnvironment(Object.fromEntries(missing.map((name) => [name, variable(name)])));
   const own = new Map(Object.entries(environmentOfUser(base, user, spec.variableSecrets)));
-  const added = spec.variableSecrets
-    .filter((name) => !secrets.some((secret) => secret.name === name))
+  const added = missing
     .map((name) => ({ name, value: own.get(name) ?? '' }))
     .filter(({ value }) => value !== '');
   return { ...execution, secrets: [...secrets, ...added] };
+}
+
+function variable(name: string): string | undefined {
+  return Object.hasOwn(process.env, name) ? process.env[name] : undefined;
 }
 
 /**

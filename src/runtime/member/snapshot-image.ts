@@ -86,6 +86,8 @@ const SMALL_RUN_BYTES_MAX = 64 * 1024;
 
 export class SnapshotImage {
   #runs = new Map<RunNumber, Encoded>();
+  /** `prepare` has dealt with every run that has not changed since this index. */
+  #preparedAt: LogIndex = 0;
   readonly backlog = new BacklogImage();
   readonly #patcher = new BytePatcher();
   /** The sections of runs that `readBack` has accepted. */
@@ -138,7 +140,7 @@ export class SnapshotImage {
     let count = 0;
     for (const run of state.runs.values()) {
       const upTo = isRunFinal(run.phase) ? startedAt : restedAt;
-      if (run.revision <= upTo && this.#isWorthPreparing(run)) {
+      if (run.revision > this.#preparedAt && run.revision <= upTo && this.#isWorthPreparing(run)) {
         const { number, revision } = run;
         const work = this.#encodeRun(state, sectionOf(run), slice);
         let next = work.next();
@@ -156,6 +158,7 @@ export class SnapshotImage {
       yield undefined;
       if (current() !== state) return count;
     }
+    this.#preparedAt = Math.min(restedAt, startedAt);
     if (this.#runs.size <= state.runs.size) return count;
     for (const number of this.#runs.keys()) if (!state.runs.has(number)) this.#runs.delete(number);
     return count;
@@ -172,6 +175,7 @@ export class SnapshotImage {
   /** Drops all sections. Call this when the state is replaced. */
   clear(): void {
     this.#runs = new Map();
+    this.#preparedAt = 0;
   }
 
   /**

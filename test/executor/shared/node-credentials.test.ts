@@ -43,6 +43,8 @@ test("the node's credentials are inherited and masked, and fail no output", asyn
     assert.match((await run(execution)).tail, /^is \*\*\*$/m);
   const shown = await run(bundled(source, 'show'));
   assert.deepEqual([shown.error, shown.tail, shown.values], [null, 'is ***\n', { value: VALUE }]);
+  // The supervisor's modules still inherit it.
+  delete process.env['MADE_UP_TOKEN'];
   const failed = await run(bundled(source, 'fail'));
   assert.match(failed.error!.message, /^Error: is \*\*\*/);
   assert.ok(!JSON.stringify(failed).includes(VALUE));

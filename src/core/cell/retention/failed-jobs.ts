@@ -8,7 +8,7 @@ import {
 } from '../../../records/automation/trigger-limits.ts';
 import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import { mutant } from '../../lib/mutants.ts';
-import { repairOf } from '../state/requests/repairs.ts';
+import { isRepaired } from '../state/requests/repairs.ts';
 import { queueNameOf } from '../state/scheduling/task-queues.ts';
 import type { CellState, RunRecord } from '../state/state.ts';
 import { weightOf } from './load.ts';
@@ -26,7 +26,7 @@ const JOBS_PER_REUSED_MS = 10;
 export function awaitsRepair(state: CellState, run: RunRecord): boolean {
   if (run.spec.isFailedJob !== true || run.phase !== 'failed') return false;
   if (mutant(state.hooks, 'failed-job-expires')) return false;
-  return repairOf(state, run)?.hasSucceeded !== true;
+  return !isRepaired(state, run);
 }
 
 /** Returns the failed jobs that stay. Of the failed repairs of one job, that is only the latest. */

@@ -36,12 +36,7 @@ export function rankingOf(state: CellState): Ranking {
   const known = rankings.get(state);
   if (known?.index === state.appliedIndex) return known;
   const cluster = clusterRetention(state);
-  const counts = new Map<string, number>();
-  const countOne = (name: string): number => {
-    const before = counts.get(name) ?? 0;
-    counts.set(name, before + 1);
-    return before;
-  };
+  const [runCounts, failureCounts] = [new Map<string, number>(), new Map<string, number>()];
   const failures = retainedFailures(state);
   const [runs, last, kept] = [[] as RankedRun[], new Set<RunRecord>(), [] as RunRecord[]];
   // A merge appends the runs that it imports, however old they are.
@@ -53,9 +48,9 @@ export function rankingOf(state: CellState): Ranking {
     }
     const series = seriesOf(state, run);
     const isFailure = failures.has(run);
-    const newer = countOne(series);
+    const newer = countOne(runCounts, series);
     // Successes must not push a failed job beyond `max-runs`.
-    const rivals = isFailure ? countOne(`failures of ${series}`) : newer;
+    const rivals = isFailure ? countOne(failureCounts, series) : newer;
     const maxRuns = run.spec.retention?.maxRuns ?? cluster.maxRuns;
     const isSurplus = maxRuns > 0 && rivals >= maxRuns;
     const rank = isSurplus ? 'surplus' : newer < keepLastOf(state, run) ? 'last' : 'ordinary';
@@ -65,6 +60,13 @@ export function rankingOf(state: CellState): Ranking {
   const ranking = { index: state.appliedIndex, runs: runs.toReversed(), last, kept };
   rankings.set(state, ranking);
   return ranking;
+}
+
+/** Counts a run, and returns how many of its series were counted before. */
+function countOne(counts: Map<string, number>, series: string): number {
+  const before = counts.get(series) ?? 0;
+  counts.set(series, before + 1);
+  return before;
 }
 
 /**

@@ -26,6 +26,7 @@ import type { Requirement } from '../spec/matching.ts';
 import { emptyLineage, type Origin, type Lineage } from './lineage/lineage-state.ts';
 import type { CellMutant } from '../spec/mutants.ts';
 import { emptyAuditLog, type AuditLog } from './audit.ts';
+import { EvictionOrder } from './finished/eviction-order.ts';
 import { emptyTables, type Tables } from '../tables/snapshot.ts';
 import type {
   Beginning,
@@ -647,6 +648,8 @@ export interface CellState {
   readonly backlog: Backlog;
   /** Derived: the numbers of the runs that have each request key, in ascending order. */
   readonly runsByKey: Map<string, readonly RunNumber[]>;
+  /** Derived: the unfinished runs, in no fixed order, so the reducer must not depend on it. */
+  readonly live: Set<RunRecord>;
   /** Derived: the numbers of the unfinished runs that have each label (`scheduling/live-runs.ts`). */
   readonly liveByLabel: Map<RunLabel, Set<RunNumber>>;
   /** Derived: the runs that may start nothing, each with its duplicate that is further. */
@@ -664,6 +667,8 @@ export interface CellState {
   readonly cache: ResultCache<ModuleRecord>;
   /** Derived: the finished runs whose full spec is kept, apart from `failedJobs`, in no fixed order. */
   readonly sources: Map<RunNumber, RunRecord>;
+  /** Derived: the order in which `sources` lose their specs. */
+  readonly evictionOrder: EvictionOrder;
   /** Derived: the total size of the specs in `sources`. */
   sourceBytes: number;
   /** Derived: the finished runs that have `isFailedJob` and their full spec, in no fixed order. */
@@ -792,6 +797,7 @@ export function createCell(hooks: CellHooks): CellState {
     runs: new Map(),
     backlog: new Backlog(),
     runsByKey: new Map(),
+    live: new Set(),
     liveByLabel: new Map(),
     held: new Map(),
     editedKeys: new Set(),
@@ -800,6 +806,7 @@ export function createCell(hooks: CellHooks): CellState {
     cache: new ResultCache(),
     sources: new Map(),
     sourceBytes: 0,
+    evictionOrder: new EvictionOrder(),
     failedJobs: new Map(),
     sharedParts: new SharedParts(),
     requests: new Map(),

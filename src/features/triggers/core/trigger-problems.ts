@@ -19,12 +19,7 @@ import {
   leavesTriggeredWork,
 } from '../../../core/cell/state/lineage/triggered-work.ts';
 import { formatList } from '../../../core/text/list.ts';
-import {
-  isRunFinal,
-  type CellState,
-  type ModuleRecord,
-  type RunRecord,
-} from '../../../core/cell/state/state.ts';
+import { type CellState, type ModuleRecord } from '../../../core/cell/state/state.ts';
 import {
   isApprovalRun,
   isBackfilled,
@@ -132,9 +127,7 @@ const checks: readonly Check[] = [
 /** Returns every trigger with its current problems. A paused trigger still takes jobs, and has only their problems. */
 export function triggerProblems(state: CellState, facts: ProblemFacts): ProblemsOfTrigger[] {
   const placement = new PlacementCheck(state);
-  const unfinished: RunRecord[] = [];
-  for (const run of state.runs.values())
-    if (!isRunFinal(run.phase) && !isBackfilled(run) && !isApprovalRun(run)) unfinished.push(run);
+  const unfinished = [...state.live].filter((run) => !isBackfilled(run) && !isApprovalRun(run));
   unfinished.sort((a, b) => a.number - b.number);
   const runs = Map.groupBy(unfinished, triggerIdOf);
   const problemsOf = (name: string, row: Row): Problem[] => {

@@ -23,7 +23,7 @@ import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import type { PipelineCounts, QueueCounts, TaskCounts } from '../../api.ts';
 import { shownCount } from './views.ts';
 import { deployedTaskOf } from '../../../core/cell/occasions/deployed-task.ts';
-import { failureIdOf, repairOf } from '../../../core/cell/state/requests/repairs.ts';
+import { openFailureIdOf } from '../../../core/cell/state/requests/repairs.ts';
 import { jobSamples } from '../../../core/cell/job-views/samples.ts';
 import { jobWarnings } from './job-warnings.ts';
 import { backlogLoad } from '../../../core/cell/rules/backlog/accept.ts';
@@ -79,9 +79,10 @@ export function queueCounts(state: CellState, now: number, wall = now): QueueCou
   const counted = new Set<string>();
   for (const run of failed) {
     const task = tasks.get(queueNameOf(run.spec));
-    if (task === undefined || !mayBeJob(run) || repairOf(state, run) !== undefined) continue;
-    const id = failureIdOf(state, run);
-    if (!counted.has(id)) task.failed += 1;
+    if (task === undefined || !mayBeJob(run)) continue;
+    const id = openFailureIdOf(state, run);
+    if (id === undefined || counted.has(id)) continue;
+    task.failed += 1;
     counted.add(id);
   }
   const sorted = [...tasks.values()].sort((a, b) => (a.name < b.name ? -1 : 1));

@@ -1,7 +1,7 @@
 /**
  * Collects the tools that unfinished runs require, so that nodes can check whether they have them.
  */
-import { isRunFinal, type CellState } from '../../../core/cell/state/state.ts';
+import type { CellState } from '../../../core/cell/state/state.ts';
 import { requiresOf } from '../../../core/cell/spec/lists/foreach-spec.ts';
 import { absenceTool, isOwnTool } from '../../../core/cell/spec/builtin-tools.ts';
 import type { ModuleSpec } from '../../../core/cell/spec/types.ts';
@@ -13,10 +13,9 @@ import { WANTED_TOOLS_MAX, type WantedTool } from '../../../core/lib/wanted-tool
  */
 const toolsByModules = new WeakMap<readonly ModuleSpec[], ReadonlyMap<string, boolean>>();
 
-export function wantedTools({ runs }: Pick<CellState, 'runs'>): WantedTool[] {
+export function wantedTools({ live }: Pick<CellState, 'live'>): WantedTool[] {
   const wanted = new Map<string, boolean>();
-  for (const { phase, spec } of runs.values()) {
-    if (isRunFinal(phase)) continue;
+  for (const { spec } of live) {
     for (const [name, withVersion] of toolsOf(spec.modules)) {
       if (wanted.size >= WANTED_TOOLS_MAX && !wanted.has(name)) continue;
       wanted.set(name, withVersion || wanted.get(name) === true);

@@ -10,6 +10,7 @@ import { clusterRetention } from '../../../../src/core/cell/retention/settings.t
 import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
 import * as limits from '../../../../src/core/cell/spec/limits.ts';
 import type { RunSpec } from '../../../../src/core/cell/spec/types.ts';
+import { addSource, dropSource } from '../../../../src/core/cell/state/finished/stored-specs.ts';
 import { addTombstones } from '../../../../src/core/cell/state/lineage/tombstones.ts';
 import { encodeValue } from '../../../../src/core/cell/tables/values.ts';
 import type { CellId } from '../../../../src/core/lib/ids.ts';
@@ -178,7 +179,9 @@ test('at the limit of runs, the pipeline with the most runs loses its oldest [fu
 });
 
 function markFailed({ state }: TestCell, run: number): void {
-  Object.assign(state.runs.get(run)!, { phase: 'failed' });
+  const record = state.runs.get(run)!;
+  dropSource(state, record);
+  addSource(state, Object.assign(record, { phase: 'failed' as const }));
 }
 
 test('a bound spares the failures of a series while they are less than half of it', () => {

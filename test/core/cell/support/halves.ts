@@ -111,4 +111,8 @@ export function isWhole({ state }: TestCell): void {
   const again = fromSections(sections.header, encodeBody(sections), hooks);
   assert.equal(stateHash(again), stateHash(state));
   assert.deepEqual(state.liveByLabel, again.liveByLabel);
+  const live = [...state.runs.values()].filter(({ summary }) => !summary);
+  assert.ok(live.every((run) => state.live.has(run)));
+  assert.deepEqual([state.live.size, again.live.size], [live.length, live.length]);
+  assert.equal(state.evictionOrder.next, again.evictionOrder.next);
 }

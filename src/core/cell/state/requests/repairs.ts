@@ -42,11 +42,11 @@ export function failureIdOf(state: CellState, run: RunRecord): string {
 export function failureIdsOf(state: CellState, run: RunRecord): string[] {
   const { spec, runId, requestKey } = run;
   if (spec.repairs !== undefined) return [spec.repairs];
+  const own = getOrCreate(ownIds, run, () => digestOf(runId, requestKey));
+  // Views ask this of every retained failure, and few of those have been rerun.
+  if (!state.tables.runReruns.rows.has(requestKey)) return [own];
   const others = rerunsOf(state, run).filter((fact) => fact.runId !== runId);
-  return [
-    ...others.map((fact) => digestOf(fact.runId, requestKey)),
-    getOrCreate(ownIds, run, () => digestOf(runId, requestKey)),
-  ];
+  return [...others.map((fact) => digestOf(fact.runId, requestKey)), own];
 }
 
 /** Returns the run that a run reruns or resumes, if it is retained. */
@@ -80,6 +80,20 @@ export function unlessRepaired(
 ): RunRecord | undefined {
   if (before === undefined || !supports(state.level, 'continuedRepairs')) return before;
   return repairOf(state, before)?.hasSucceeded === true ? undefined : before;
+}
+
+/** Whether a rerun of a failed or cancelled run has succeeded. */
+export function isRepaired(state: CellState, run: RunRecord): boolean {
+  const { rows } = state.tables.repairedRuns;
+  return rows.size > 0 && failureIdsOf(state, run).some((id) => rows.has(id));
+}
+
+/** Returns the failure ID of a failed or cancelled run, unless it has a `repairOf`. */
+export function openFailureIdOf(state: CellState, run: RunRecord): string | undefined {
+  const ids = failureIdsOf(state, run);
+  const hasRepair = (id: string): boolean =>
+    state.tables.repairedRuns.rows.has(id) || state.liveByLabel.has(`repairs ${id}`);
+  return ids.some(hasRepair) ? undefined : ids[0];
 }
 
 /** Returns the rerun of a run's failures that has succeeded, or else is unfinished. */

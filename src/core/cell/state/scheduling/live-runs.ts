@@ -15,12 +15,14 @@ function labelsOf(run: RunRecord): RunLabel[] {
   return labels;
 }
 
-export function indexLiveRun({ liveByLabel }: CellState, run: RunRecord): void {
+export function indexLiveRun({ live, liveByLabel }: CellState, run: RunRecord): void {
+  live.add(run);
   for (const label of labelsOf(run))
     getOrCreate(liveByLabel, label, () => new Set<RunNumber>()).add(run.number);
 }
 
-export function unindexLiveRun({ liveByLabel }: CellState, run: RunRecord): void {
+export function unindexLiveRun({ live, liveByLabel }: CellState, run: RunRecord): void {
+  live.delete(run);
   for (const label of labelsOf(run)) {
     const numbers = liveByLabel.get(label);
     numbers?.delete(run.number);
