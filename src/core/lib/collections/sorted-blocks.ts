@@ -37,22 +37,30 @@ export class SortedBlocks<T> {
   }
 
   add(item: T): void {
+    const { last } = this;
+    this.#size++;
+    // Most items arrive in order, and need no search.
+    if (last === undefined || this.#compare(last, item) < 0) return this.#append(item);
     const blocks = this.#blocks;
     const [at, position] = this.#locate((other) => this.#compare(other, item) < 0);
-    this.#size++;
-    const block = blocks[at] ?? blocks.at(-1);
-    const isLast = at === blocks.length;
-    if (block === undefined || (isLast && block.items.length >= this.#blockItemsMax)) {
-      blocks.push({ items: [item], version: undefined });
-      return;
-    }
+    const block = blocks[at]!;
     block.version = undefined;
-    block.items.splice(isLast ? block.items.length : position, 0, item);
+    block.items.splice(position, 0, item);
     if (block.items.length > this.#blockItemsMax)
       blocks.splice(at + 1, 0, {
         items: block.items.splice(block.items.length >> 1),
         version: undefined,
       });
+  }
+
+  #append(item: T): void {
+    const block = this.#blocks.at(-1);
+    if (block === undefined || block.items.length >= this.#blockItemsMax) {
+      this.#blocks.push({ items: [item], version: undefined });
+      return;
+    }
+    block.version = undefined;
+    block.items.push(item);
   }
 
   /** Appends sorted items as one block, which restores the division of an earlier list. */
