@@ -3,19 +3,29 @@
  * therefore block the event loop no longer than a single client would.
  */
 import { setImmediate } from 'node:timers/promises';
-import { STEPS_PER_SLICE } from '../core/lib/slice.ts';
+import { STEPS_PER_SLICE, TURN_MS_MAX } from '../core/lib/slice.ts';
 
-let left = STEPS_PER_SLICE;
-let nextTurn: Promise<void> | undefined;
+interface Turn {
+  steps: number;
+  readonly endsAt: number;
+  readonly ended: Promise<void>;
+}
+
+let current: Turn | undefined;
 
 /** Waits until the budget allows more work, then charges `steps` (see `Slice`) to it. */
 export async function paced(steps: number): Promise<void> {
-  while (left <= 0) await (nextTurn ??= turn());
-  left -= steps;
+  for (;;) {
+    const turn = (current ??= newTurn());
+    if (turn.steps > 0 && performance.now() <= turn.endsAt) {
+      turn.steps -= steps;
+      return;
+    }
+    await turn.ended;
+  }
 }
 
-async function turn(): Promise<void> {
-  await setImmediate();
-  left = STEPS_PER_SLICE;
-  nextTurn = undefined;
+function newTurn(): Turn {
+  const ended = setImmediate().then(() => (current = undefined));
+  return { steps: STEPS_PER_SLICE, endsAt: performance.now() + TURN_MS_MAX, ended };
 }

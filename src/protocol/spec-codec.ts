@@ -77,6 +77,8 @@ export function encodeSpec(spec: RunSpec): Uint8Array {
  * can check them before forwarding the specification to the leader.
  */
 export interface EncodedSpec {
+  /** The name of the run. Under load, runs with one name wait for each other. */
+  readonly name?: string;
   readonly bytes: Uint8Array;
   readonly params: RunSpec['params'];
   readonly bundles: RunSpec['bundles'];
@@ -86,6 +88,7 @@ export interface EncodedSpec {
 
 export function encodedSpec(spec: RunSpec): EncodedSpec {
   return {
+    name: spec.name,
     bytes: encodeSpec(spec),
     params: Object.fromEntries(
       Array.from(submittedFiles(spec.params), ([param, ref]) => [param, { ...ref }]),

@@ -34,6 +34,8 @@ export type RuntimeMutant =
   | 'sole-voter-fences'
   | 'sole-voter-lease-kept'
   | 'election-fences'
+  | 'starts-unlimited'
+  | 'tasks-share-a-lane'
   | 'any-voter-extends'
   | 'fence-timeout-not-awaited'
   | 'fence-grant-forgotten'

@@ -174,6 +174,16 @@ export const runtimeMutants = [
       'A node keeps the long lease of the only voter until its next keepalive, although other nodes have got a vote.',
   },
   {
+    name: 'starts-unlimited',
+    rule: 'admission',
+    breaks: 'A node sends a whole burst to the leader at once, so all other writes wait behind it.',
+  },
+  {
+    name: 'tasks-share-a-lane',
+    rule: 'admission',
+    breaks: 'New runs are admitted in order of arrival, so a burst delays the jobs of other tasks.',
+  },
+  {
     name: 'election-fences',
     rule: 'leases: fencing',
     breaks: 'A node does not poll the voters, so a slow election kills its exclusive modules.',

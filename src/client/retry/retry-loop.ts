@@ -70,6 +70,8 @@ class Deadline {
   readonly #init: RetryInit;
   #failingSince: number | undefined;
   #refusedSince: number | undefined;
+  /** When a node last made the work wait. That time is no part of an outage. */
+  #refusedAt = -Infinity;
   #hasSeenNode = false;
 
   constructor(init: RetryInit) {
@@ -88,6 +90,7 @@ class Deadline {
     const wait = waitOf(error);
     if (wait !== undefined && waitsFor.includes(wait.cause)) {
       this.#refusedSince ??= now;
+      this.#refusedAt = now + wait.delayMs;
       if (now + wait.delayMs - this.#refusedSince <= wait.patienceMs) {
         this.#init.onWait?.(wait.cause, wait.explanation);
         return wait.delayMs;
@@ -97,7 +100,9 @@ class Deadline {
     if (!isUnreached(error)) this.#hasSeenNode = true;
     else if (!(outlastsOutage?.() ?? this.#hasSeenNode)) return undefined;
     this.#failingSince ??= since?.() ?? now;
-    return now - this.#failingSince < ms ? RETRY_MS : undefined;
+    return now - Math.max(this.#failingSince, Math.min(now, this.#refusedAt)) < ms
+      ? RETRY_MS
+      : undefined;
   }
 }
 

@@ -5,6 +5,8 @@
 
 /** Steps per slice. A step is one visit to a module or a dependency, about 20 to 100 ns. */
 export const STEPS_PER_SLICE = 20_000;
+/** Steps take no account of a slow or throttled CPU, so callers with a clock also yield after this long. */
+export const TURN_MS_MAX = 25;
 
 export class Slice {
   #left: number;

@@ -15,7 +15,7 @@ import { problemSchema } from '../views/common.ts';
 import { acceptedSchema, type AcceptedJson } from '../views/runs.ts';
 
 /** Starting a job costs this many steps of a turn's budget, and one more for so many characters. */
-const JOB_STEPS = 100;
+const JOB_STEPS = 300;
 const LENGTH_PER_STEP = 32;
 /** Each job writes its run to the log, so a batch of a large run must be short. */
 const BATCH_LENGTH_MAX = 16 * 1024 * 1024;
@@ -60,10 +60,15 @@ export const batchAnswerSchema = z.strictObject({
 export type BatchedJob = z.infer<typeof jobSchema>;
 export type BatchAnswerJson = z.infer<typeof batchAnswerSchema>;
 
-export const BATCH_DESCRIPTION =
-  "Each job is a run with its own `requestKey`, is accepted or refused on its own, and counts towards the token's rate. After a 503, some may have started, so repeat the whole request.";
+type Outcome = { readonly accepted: AcceptedJson } | { readonly error: unknown };
 
-/** @throws SkeinError if the run cannot be batched, or the outcome of any job is unknown */
+export const BATCH_DESCRIPTION =
+  "Each job is a run with its own `requestKey`, is accepted or refused on its own, and counts towards the token's rate. After a 429 none has started, and after a 503 some may have, so repeat the whole request.";
+
+/**
+ * @throws SkeinError if the run cannot be batched, the node is too busy for all of the jobs, or the
+ * outcome of any is unknown
+ */
 export async function startJobs(
   request: FastifyRequest,
   spec: RunSpec,
@@ -81,20 +86,41 @@ export async function startJobs(
       'REQUEST_TOO_LARGE',
       `${jobs.length} runs of ${length} characters exceed the ${BATCH_LENGTH_MAX} of a batch; send fewer at once`,
     );
-  const answers = jobs.map(async (job, position): Promise<BatchAnswerJson['jobs'][number]> => {
+  const attempt = async (job: BatchedJob, position: number): Promise<Outcome> => {
     const requestKey = job.requestKey.replaceAll('"', '');
     try {
       if (position > 0) countAgain(request);
-      await paced(JOB_STEPS + length / LENGTH_PER_STEP);
-      return {
-        accepted: { ...(await start({ ...job, requestKey })), requestKey, status: 'pending' },
-      };
+      const started = await start({ ...job, requestKey });
+      return { accepted: { ...started, requestKey, status: 'pending' } };
     } catch (error) {
-      const refused = problemOf(error);
-      if (!isSkeinError(error) || (refused.status === 503 && error.code !== 'VERSION_MISMATCH'))
-        throw error;
-      return { refused };
+      return { error };
     }
-  });
-  return { jobs: await Promise.all(answers) };
+  };
+  const attempts: Promise<Outcome>[] = [];
+  // One job at a time waits for the budget, so that other batches and streams get their share.
+  for (const [position, job] of jobs.entries()) {
+    await paced(JOB_STEPS + length / LENGTH_PER_STEP);
+    attempts.push(attempt(job, position));
+  }
+  const outcomes = await Promise.all(attempts);
+  const answers = outcomes.map(answerOf);
+  // A client waits for a refused batch as a whole, but might send its refused jobs one by one.
+  if (outcomes.every(mustWait)) throw outcomes[0]!.error;
+  return { jobs: answers };
+}
+
+function mustWait(outcome: Outcome): outcome is { readonly error: SkeinError } {
+  return (
+    'error' in outcome && isSkeinError(outcome.error) && outcome.error.data['retryable'] === true
+  );
+}
+
+/** @throws The job's error, if it may have started or the error is a bug. */
+function answerOf(outcome: Outcome): BatchAnswerJson['jobs'][number] {
+  if ('accepted' in outcome) return outcome;
+  const { error } = outcome;
+  const refused = problemOf(error);
+  if (!isSkeinError(error) || (refused.status === 503 && error.code !== 'VERSION_MISMATCH'))
+    throw error;
+  return { refused };
 }

@@ -2,7 +2,7 @@
  * Routes client requests from any node to the leader. A write is retried with the same request key
  * or write ID until it is answered or times out. After a timeout its outcome is unknown, and the
  * error says so. On a side that is cut off, a member stands in for the leader: it answers reads, and
- * founds a cell when it gets a write.
+ * founds a cell when it gets a write. A request that starts a run first waits for admission.
  */
 import { LEVEL } from '../../core/cell/spec/level.ts';
 import type { CellId, LogIndex, NodeId } from '../../core/lib/ids.ts';
@@ -21,6 +21,8 @@ import type { Actor } from '../../records/access.ts';
 import type { NodeContext } from '../context.ts';
 import type { Routine } from '../routine.ts';
 import { inTurns } from '../turns.ts';
+import { Admission, type Start } from './admission/admission.ts';
+import { laneOf } from './admission/lane-of.ts';
 import { Assembler } from './assembler.ts';
 import { forward } from './forward.ts';
 import type { ReadFloor } from './read-floor.ts';
@@ -36,14 +38,20 @@ import { isClientQuery, isClientWrite } from './request-origin.ts';
 import { mayHaveEffects, UnansweredRuns } from './unanswered-runs.ts';
 import type { WriteOptions } from '../api/requests.ts';
 import { parseJsonInSlices } from '../../core/lib/json-slices.ts';
-import type { Slice } from '../../core/lib/slice.ts';
+import { TURN_MS_MAX, type Slice } from '../../core/lib/slice.ts';
 import { requestProblem } from '../../protocol/read-back.ts';
 
 /** The maximum size of a read response. It is enough for a run of 100,000 modules. */
 const ANSWER_BYTES_MAX = 256 * 1024 * 1024;
-/** The maximum number of requests in flight from this node. */
+/** The maximum number of requests in flight from this node, without those that await admission. */
 const REQUESTS_MAX = 10_000;
 const RETRY_MS = 100;
+/** After an election, all requests are due at once. */
+const RESENDS_PER_TURN_MAX = 100;
+
+type Submitted = Parameters<typeof laneOf>[1];
+
+const NOT_SUBMITTED: Submitted = { name: '', bytes: new Uint8Array(0) };
 
 const decoder = new TextDecoder();
 
@@ -92,7 +100,10 @@ interface Attempt {
   /** The nodes that the request was sent to. Responses from any other node are ignored. */
   readonly asked: Set<NodeId>;
   node: NodeId | '';
+  awaitsAdmission: boolean;
 }
+
+type NewAttempt = Omit<Attempt, 'node' | 'asked' | 'awaitsAdmission'>;
 
 export class Gateway {
   readonly #context: NodeContext;
@@ -101,6 +112,9 @@ export class Gateway {
   /** Local reads in progress, by requester and ID, so that a retry does not restart a long read. */
   readonly #answering = new Set<string>();
   readonly #retries: Routine;
+  /** The IDs of the requests to resend, in this turn or the next ones. */
+  readonly #due = new Set<number>();
+  readonly #admission: Admission;
   readonly #unanswered = new UnansweredRuns();
   /** Handles the requests that other nodes forward to this one. */
   readonly desk: RequestHandler;
@@ -111,6 +125,7 @@ export class Gateway {
     this.#context = context;
     this.#hooks = hooks;
     this.#id = context.firstId();
+    this.#admission = new Admission(context);
     this.desk = new RequestHandler(context, hooks);
     this.#retries = context.routine(
       () => RETRY_MS,
@@ -143,7 +158,7 @@ export class Gateway {
         ...(by && { by }),
         ...(awaitsFiles && { awaitsFiles }),
       };
-      this.#write(request, bytes, timeoutMs, runOf(done), isAbandoned);
+      this.#write(request, { name: spec.name ?? '', bytes }, timeoutMs, runOf(done), isAbandoned);
     };
     if ('bytes' in spec) return write(spec.bytes);
     inTurns(
@@ -167,7 +182,7 @@ export class Gateway {
     isAbandoned?: IsAbandoned,
   ): void {
     const rerun: ClientRequest = { type: 'rerun', ...request };
-    this.#write(rerun, new Uint8Array(0), timeoutMs, runOf(done), isAbandoned);
+    this.#write(rerun, NOT_SUBMITTED, timeoutMs, runOf(done), isAbandoned);
   }
 
   /**
@@ -185,7 +200,7 @@ export class Gateway {
       request.type === 'audit'
         ? request
         : { ...request, write: request.write ?? this.#context.newWriteId() };
-    this.#write(identified, new Uint8Array(0), timeoutMs, (error) => done(error), isAbandoned);
+    this.#write(identified, NOT_SUBMITTED, timeoutMs, (error) => done(error), isAbandoned);
   }
 
   /** Sends a request that is safe to repeat, and passes on its reply. */
@@ -195,16 +210,45 @@ export class Gateway {
     done: GatewayDone<Reply>,
     isAbandoned?: IsAbandoned,
   ): void {
-    this.#write(request, new Uint8Array(0), timeoutMs, done, isAbandoned);
+    this.#write(request, NOT_SUBMITTED, timeoutMs, done, isAbandoned);
   }
 
   #write(
+    request: ClientRequest,
+    submitted: Submitted,
+    timeoutMs: number,
+    done: GatewayDone<Reply>,
+    isAbandoned: IsAbandoned,
+  ): void {
+    const { bytes } = submitted;
+    const lane = laneOf(request, submitted);
+    if (lane === undefined) {
+      const id = this.#register(this.#writeAttempt(request, bytes, timeoutMs, done, isAbandoned));
+      if (id !== undefined) this.#sendFirst(id);
+      return;
+    }
+    const start: Start = {
+      lane,
+      batch: isAbandoned ?? request,
+      send: () => this.#sendFirst(id!),
+      refuse: (error) => void (this.#attempts.delete(id!) && done(error)),
+      timeOut: () => this.#timeOut(id!),
+    };
+    const ended: GatewayDone<Reply> = (error, reply) => {
+      this.#admission.ended(start, error === undefined);
+      done(error, reply);
+    };
+    const id = this.#register(this.#writeAttempt(request, bytes, timeoutMs, ended, isAbandoned));
+    if (id !== undefined) this.#admission.add(start);
+  }
+
+  #writeAttempt(
     request: ClientRequest,
     bytes: Uint8Array,
     timeoutMs: number,
     done: GatewayDone<Reply>,
     isAbandoned: IsAbandoned,
-  ): void {
+  ): NewAttempt {
     const key = 'requestKey' in request ? request.requestKey : '';
     const finish = (reply: Reply): void => {
       this.#unanswered.answered(key);
@@ -213,7 +257,7 @@ export class Gateway {
     };
     const obstacle = this.#obstacles(request, bytes, isAbandoned);
     const timer = new RequestTimer(this.#context, timeoutMs, bytes.length);
-    this.#begin({
+    return {
       timer,
       isFromClient: isClientWrite(request),
       send: (id, node, cell) => {
@@ -275,7 +319,7 @@ export class Gateway {
         return 'finished';
       },
       fail: (error) => done(error),
-    });
+    };
   }
 
   /** Returns a function that says why a write must not be sent to a cell now, if there is a reason. */
@@ -322,7 +366,7 @@ export class Gateway {
     let asksStandIn = false;
     const isOld = (index: LogIndex): boolean => !asksStandIn && index < floor.of(asked);
     const timer = new RequestTimer(this.#context, timeoutMs);
-    this.#begin({
+    const registered = this.#register({
       timer,
       isFromClient: isClientQuery(query),
       send: (id, node, cell) => {
@@ -378,29 +422,37 @@ export class Gateway {
       },
       fail: (error) => done(error),
     });
+    if (registered !== undefined) this.#sendFirst(registered);
   }
 
   // ── Attempts ───────────────────────────────────────────────────────────────────────────────────────────────────
 
-  #begin(attempt: Omit<Attempt, 'node' | 'asked'>): void {
+  /** Returns the request's ID, or undefined if it has failed. Its timeout runs from now on. */
+  #register(attempt: NewAttempt): number | undefined {
     if (this.#stopped) {
       attempt.fail(stopping());
-      return;
+      return undefined;
     }
-    if (this.#attempts.size >= REQUESTS_MAX) {
+    if (this.#attempts.size - this.#admission.waiting >= REQUESTS_MAX) {
       attempt.fail(
         new SkeinError(
           'LIMIT_EXCEEDED',
           `too many requests are in progress on this node (the limit is ${REQUESTS_MAX}); try again later`,
         ),
       );
-      return;
+      return undefined;
     }
     const id = ++this.#id;
-    const whole: Attempt = { ...attempt, node: '', asked: new Set() };
-    this.#attempts.set(id, whole);
+    this.#attempts.set(id, { ...attempt, node: '', asked: new Set(), awaitsAdmission: true });
     this.#retries.wake();
-    this.#try(id, whole);
+    return id;
+  }
+
+  #sendFirst(id: number): void {
+    const attempt = this.#attempts.get(id);
+    if (attempt === undefined) return;
+    attempt.awaitsAdmission = false;
+    this.#try(id, attempt);
   }
 
   #targetOf({ isFromClient }: Attempt): ReturnType<GatewayHooks['target']> {
@@ -432,15 +484,42 @@ export class Gateway {
     // A wait for the cluster key that has lasted this long needs the user, who should learn of it.
     const { keyWait, startedAt, timing } = this.#context;
     const isStuck = keyWait.isWaiting && this.#context.now() - startedAt > timing.stalledMs;
+    const isResending = this.#due.size > 0;
+    this.#admission.failOverdue();
     for (const [id, attempt] of this.#attempts) {
-      const isPending = attempt.node !== '' && attempt.node === this.#targetOf(attempt).node;
-      if (isStuck || attempt.timer.hasExpired(isPending)) {
-        this.#attempts.delete(id);
-        attempt.timer.cancel();
-        attempt.fail(this.#gaveUp());
-      } else if (!isPending || attempt.timer.isResendDue) this.#try(id, attempt);
+      const isPending = this.#isPending(attempt);
+      if (isStuck || attempt.timer.hasExpired(isPending)) this.#timeOut(id);
+      else if (!attempt.awaitsAdmission && (!isPending || attempt.timer.isResendDue))
+        this.#due.add(id);
     }
+    if (!isResending) this.#resend();
     return this.#attempts.size > 0;
+  }
+
+  /** Whether the current leader has the request, and has not rejected it. */
+  #isPending(attempt: Attempt): boolean {
+    return attempt.node !== '' && attempt.node === this.#targetOf(attempt).node;
+  }
+
+  #resend(): void {
+    const endsAt = this.#context.now() + TURN_MS_MAX;
+    let sent = 0;
+    for (const id of this.#due) {
+      if (sent === RESENDS_PER_TURN_MAX || this.#context.now() > endsAt)
+        return void this.#context.after(0, () => this.#resend());
+      this.#due.delete(id);
+      const attempt = this.#attempts.get(id);
+      if (attempt === undefined) continue;
+      this.#try(id, attempt);
+      if (attempt.node !== '') sent++;
+    }
+  }
+
+  #timeOut(id: number): void {
+    const attempt = this.#attempts.get(id);
+    this.#attempts.delete(id);
+    attempt?.timer.cancel();
+    attempt?.fail(this.#gaveUp());
   }
 
   #gaveUp(): SkeinError {
@@ -458,6 +537,8 @@ export class Gateway {
     return new SkeinError(
       'NO_LEADER',
       'no leader responded in time, so the request may or may not have been recorded; retry with the same request key',
+      // Clients then keep repeating the request, as they do after a refusal.
+      this.#admission.isOverloaded ? { retryable: true } : {},
     );
   }
 

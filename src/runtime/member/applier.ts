@@ -6,7 +6,7 @@
  */
 import { assert } from '../../core/lib/assert.ts';
 import type { LogIndex } from '../../core/lib/ids.ts';
-import { Slice } from '../../core/lib/slice.ts';
+import { Slice, TURN_MS_MAX } from '../../core/lib/slice.ts';
 import {
   apply,
   applyInSlices,
@@ -41,14 +41,13 @@ const FEW_EVENTS = 100;
 const EVENT_STEPS = 20;
 /** An entry that changes more items than this leaves their memos to later turns. */
 const MANY_EVENTS = 2000;
-/** Starting or ending a run takes up to a millisecond, however short its entry is. */
-const RUN_EVENTS_PER_SLICE_MAX = 64;
-/**
- * Each commit has a budget of its own, and one read from the leader's socket can bring dozens of
- * commits. Large entries therefore also share a budget across commits.
- */
-const LARGE_ENTRY_BYTES = 8 * 1024;
-const LARGE_ENTRIES_BYTES_PER_TURN = 160 * 1024;
+/** Starting or ending a run, or storing a job, takes up to a millisecond, however short its entry is. */
+const RUN_EVENTS: ReadonlySet<CellEvent['type']> = new Set([
+  'runSubmitted',
+  'runFinal',
+  'jobStored',
+]);
+const RUN_EVENTS_PER_TURN_MAX = 64;
 
 export interface ApplierHooks {
   /** Returns a committed entry. */
@@ -100,10 +99,10 @@ export class Applier {
   #current: BetweenEntriesTask | undefined;
   /** The number of unfinished tasks that fill memos. */
   #preparations = 0;
-  /** The number of runs that have started or ended in this slice. */
+  /** The number of `RUN_EVENTS` in this turn. */
   #runEvents = 0;
-  /** The size of the large entries that were applied since the last pause. */
-  #largeBytes = 0;
+  /** When the budget of this turn began; undefined between turns. */
+  #turnBeganAt: number | undefined;
   #running = false;
   #isScheduled = false;
   #stopped = false;
@@ -184,10 +183,9 @@ export class Applier {
   #run(): void {
     if (this.#running || this.#stopped) return;
     this.#running = true;
-    this.#slice.refill(this.#stepsPerSlice);
-    this.#runEvents = 0;
+    const endsAt = (this.#turnBeganAt ?? this.#beginTurn()) + TURN_MS_MAX;
     while (this.#busy && !this.#stopped) {
-      if (this.#slice.over || this.#largeBytes >= LARGE_ENTRIES_BYTES_PER_TURN) {
+      if (this.#slice.over || this.#context.now() > endsAt) {
         this.#continueLater();
         break;
       }
@@ -196,15 +194,23 @@ export class Applier {
     this.#running = false;
   }
 
+  /** One read from the leader's socket can bring dozens of commits, which share this budget. */
+  #beginTurn(): number {
+    this.#slice.refill(this.#stepsPerSlice);
+    this.#runEvents = 0;
+    this.#context.settle(() => (this.#turnBeganAt = undefined));
+    return (this.#turnBeganAt = this.#context.now());
+  }
+
   get #busy(): boolean {
     return this.#work !== undefined || this.#waiting.length > 0 || this.#index < this.#upTo;
   }
 
   #continueLater(): void {
     this.#isScheduled = true;
-    this.#largeBytes = 0;
     this.#context.after(0, () => {
       this.#isScheduled = false;
+      this.#turnBeganAt = undefined;
       this.#run();
       if (!this.#stopped) this.#hooks.continued();
     });
@@ -225,7 +231,6 @@ export class Applier {
 
   #begin(entry: Entry): void {
     this.#slice.spent(ENTRY_STEPS + entry.data.length / BYTES_PER_STEP);
-    if (entry.data.length >= LARGE_ENTRY_BYTES) this.#largeBytes += entry.data.length;
     const oldWork = this.#hooks.applyIfOld?.(entry, this.#slice);
     if (oldWork !== undefined) {
       this.#work = this.#asOld(entry, oldWork);
@@ -264,9 +269,8 @@ export class Applier {
     const events = applied?.events ?? [];
     // A short entry can change many modules.
     if (events.length > FEW_EVENTS) this.#slice.spent(events.length * EVENT_STEPS);
-    for (const { type } of events)
-      if (type === 'runSubmitted' || type === 'runFinal') this.#runEvents++;
-    if (this.#runEvents >= RUN_EVENTS_PER_SLICE_MAX || events.some(isLongExpansion))
+    for (const { type } of events) if (RUN_EVENTS.has(type)) this.#runEvents++;
+    if (this.#runEvents >= RUN_EVENTS_PER_TURN_MAX || events.some(isLongExpansion))
       this.#slice.refill(0);
     if (events.length <= MANY_EVENTS) digestSucceededItems(this.#state, events);
     this.#prepare(startedWithLongLists(this.#state, events));

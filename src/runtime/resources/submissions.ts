@@ -82,5 +82,7 @@ export function submissionsApi(client: ClusterClient, runtime: NodeRuntime) {
 }
 
 function abandonment({ signal, isAbandoned }: SubmitOptions): () => boolean {
+  // Admission recognises the jobs of a batch by their common function.
+  if (signal === undefined && isAbandoned !== undefined) return isAbandoned;
   return () => signal?.aborted === true || isAbandoned?.() === true;
 }

@@ -43,6 +43,9 @@ type Verdict =
   | { readonly kind: 'failed'; readonly error: unknown }
   | { readonly kind: 'alone' };
 
+/** `later`: the node has not recorded the job, and asks the client to wait. */
+type JobAnswer = Verdict | { readonly kind: 'later' };
+
 type Outcome = Verdict & { readonly key: string; readonly sentAt: number };
 
 interface Waiting extends Batchable {
@@ -77,7 +80,8 @@ export class Batcher {
     queue.senders++;
     do {
       await nextTurn();
-      await this.#writes.run(() => sendBatch(takeBatch(queue.jobs)));
+      const later = await this.#writes.run(() => sendBatch(takeBatch(queue.jobs)), task);
+      queue.jobs.unshift(...later);
     } while (queue.jobs.length > 0);
     if (--queue.senders === 0) this.#queues.delete(task);
   }
@@ -90,18 +94,27 @@ function takeBatch(jobs: Waiting[]): Waiting[] {
   return jobs.splice(0, count);
 }
 
-async function sendBatch(batch: readonly Waiting[]): Promise<void> {
+/** Returns the jobs for a later batch, with the keys that they were sent under. */
+async function sendBatch(batch: readonly Waiting[]): Promise<Waiting[]> {
   const sentAt = performance.now();
   const jobs = batch.map(({ job, key = newRequestKey(Date.now()) }) => ({
     ...job,
     requestKey: key,
   }));
   const verdicts = batch.length > 1 ? await verdictsOf(batch, jobs) : [];
-  for (const [position, { done }] of batch.entries())
-    done({ ...(verdicts[position] ?? ALONE), key: jobs[position]!.requestKey, sentAt });
+  // Without progress, the retry loop of a single request must bound the wait.
+  const hasProgressed = verdicts.some(({ kind }) => kind === 'accepted');
+  const later: Waiting[] = [];
+  for (const [position, waiting] of batch.entries()) {
+    const [verdict, key] = [verdicts[position] ?? ALONE, jobs[position]!.requestKey];
+    if (verdict.kind !== 'later') waiting.done({ ...verdict, key, sentAt });
+    else if (hasProgressed) later.push({ ...waiting, key });
+    else waiting.done({ ...ALONE, key, sentAt });
+  }
+  return later;
 }
 
-async function verdictsOf(batch: readonly Waiting[], jobs: BatchedJob[]): Promise<Verdict[]> {
+async function verdictsOf(batch: readonly Waiting[], jobs: BatchedJob[]): Promise<JobAnswer[]> {
   // An aborted job must not be sent, so it breaks up a batch that no node has received yet.
   const signalUntilSent = AbortSignal.any(batch.flatMap(({ signal }) => signal ?? []));
   try {
@@ -119,11 +132,10 @@ async function verdictsOf(batch: readonly Waiting[], jobs: BatchedJob[]): Promis
   }
 }
 
-function verdictOfJob({ accepted, refused }: BatchAnswerJson['jobs'][number]): Verdict {
+function verdictOfJob({ accepted, refused }: BatchAnswerJson['jobs'][number]): JobAnswer {
   if (accepted !== undefined) return { kind: 'accepted', accepted };
   const error = refused && nodeError({ statusCode: refused.status, headers: {} }, refused);
   if (error === undefined || error.code === 'BLOB_NOT_FOUND') return ALONE;
-  return isTransient(error) || factsOf(error).retryable === true
-    ? ALONE
-    : { kind: 'failed', error };
+  if (factsOf(error).retryable === true) return { kind: 'later' };
+  return isTransient(error) ? ALONE : { kind: 'failed', error };
 }

@@ -14,6 +14,8 @@ import { Semaphore } from './semaphore.ts';
 const WRITES_AT_ONCE_MAX = 32;
 /** A job joins a batch if this many submissions are in progress already. */
 const UNBATCHED_MAX = 4;
+/** Cancels have a lane of their own among the writes, like each task. */
+const CANCELS = Symbol('cancels');
 
 export interface Started extends AcceptedJson {
   /** The value of `performance.now()` before the request. */
@@ -40,17 +42,17 @@ export class Connection {
   async start(given: string | undefined, send: Send, job?: Batchable): Promise<Started> {
     const isBusy = this.#starting++ >= UNBATCHED_MAX;
     try {
-      if (job === undefined || !isBusy) return await this.#startAlone(given, send);
+      if (job === undefined || !isBusy) return await this.#startAlone(given, send, job);
       const outcome = await this.#batcher.add(job, given);
       if (outcome.kind === 'failed') throw this.#withKey(withHint(outcome.error), outcome.key);
-      if (outcome.kind === 'alone') return await this.#startAlone(outcome.key, send);
+      if (outcome.kind === 'alone') return await this.#startAlone(outcome.key, send, job);
       return { ...outcome.accepted, sentAt: outcome.sentAt };
     } finally {
       this.#starting--;
     }
   }
 
-  #startAlone(given: string | undefined, send: Send): Promise<Started> {
+  #startAlone(given: string | undefined, send: Send, job?: Batchable): Promise<Started> {
     return this.#writes.run(async () => {
       const key = given ?? newRequestKey(Date.now());
       try {
@@ -59,14 +61,17 @@ export class Connection {
       } catch (error) {
         throw this.#withKey(withHint(error), key);
       }
-    });
+    }, job?.task);
   }
 
   async cancel(run: string): Promise<void> {
     checkNodejs();
     const input = { run, body: {}, requestKey: newRequestKey(Date.now()), isRepeatable: true };
     try {
-      await this.#writes.run(() => this.client.call('POST /api/v1/runs/{run}:cancel', input));
+      await this.#writes.run(
+        () => this.client.call('POST /api/v1/runs/{run}:cancel', input),
+        CANCELS,
+      );
     } catch (error) {
       if (!isSkeinError(error, 'RUN_FINAL')) throw withHint(error);
     }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { Cid } from '../../../src/core/lib/ids.ts';
+import { SkeinError } from '../../../src/errors.ts';
 import { libraryApi } from '../../../src/io/submissions/library-api.ts';
 import type { RuntimeNodeApi } from '../../../src/runtime/node-api.ts';
 import { module, spec } from '../../core/cell/support/cells.ts';
@@ -31,4 +32,17 @@ test('a program cannot start a run again after its file on a share has changed',
   await assert.rejects(api.submit(run, { requestKey: 'c' }), /share:lab\/a has changed/);
   await assert.rejects(api.rerun('r', { requestKey: 'c' }), /share:lab\/a has changed/);
   assert.deepEqual(keys, ['a', 'b', 'a', 'b']);
+});
+
+test('a program waits for a busy cluster, unless it aborts', async () => {
+  let refusals = 1;
+  const submit = async (): Promise<string> => {
+    if (refusals-- > 0) throw new SkeinError('LIMIT_EXCEEDED', 'busy', { retryable: true });
+    return 'accepted';
+  };
+  const api = libraryApi({ submit } as unknown as RuntimeNodeApi);
+  assert.equal(await api.submit(spec([module('a')])), 'accepted');
+  refusals = Infinity;
+  const signal = AbortSignal.timeout(1);
+  await assert.rejects(api.submit(spec([module('a')]), { signal }), { name: 'TimeoutError' });
 });

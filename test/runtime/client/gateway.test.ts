@@ -11,7 +11,8 @@ import type { Command, Json, Reply } from '../../../src/core/cell/spec/types.ts'
 import { SkeinError } from '../../../src/errors.ts';
 import type { LeaderHint, WorkMessage } from '../../../src/protocol/messages.ts';
 import { runRest } from '../../../src/records/run.ts';
-import { encodeSpec, type EncodedSpec } from '../../../src/protocol/spec-codec.ts';
+import { encodedSpec, encodeSpec, type EncodedSpec } from '../../../src/protocol/spec-codec.ts';
+import { WINDOW_INITIAL } from '../../../src/runtime/client/admission/window.ts';
 import { Gateway } from '../../../src/runtime/client/gateway.ts';
 import { keyUsed } from '../../../src/runtime/client/key-used.ts';
 import type { Leader } from '../../../src/runtime/leader/leader.ts';
@@ -632,4 +633,67 @@ test('a submission that waits for an invalid one with its key is still accepted'
   submit('one');
   for (const commit of appended) commit();
   assert.deepEqual(fixture.done, ['PIPELINE_INVALID', 'new']);
+});
+
+test('a burst of runs holds up no other request, and a new leader gets only one window', () => {
+  const fixture = new Fixture();
+  const { gateway, fake } = fixture;
+  const run = encodedSpec(spec([module('one')]));
+  for (let at = 0; at < 10_000; at++) gateway.submit(run, `key-${at}`, 30_000, () => undefined);
+  assert.equal(fixture.take('forward').length, WINDOW_INITIAL);
+  const fire = {
+    type: 'fire',
+    name: run.name!,
+    row: 'r',
+    version: 'v',
+    occasion: 'o',
+    spec: '',
+  } as const;
+  gateway.request({ ...fire, kind: 'webhook' }, 30_000, () => undefined);
+  gateway.write({ type: 'cancel', run: 1, reason: '' }, 30_000, () => undefined);
+  fixture.read();
+  assert.deepEqual(
+    fixture.take('forward').map(({ message }) => message.request.type),
+    ['fire', 'cancel'],
+  );
+  assert.deepEqual(fixture.done, []);
+  fixture.node = two;
+  fake.pass(100);
+  assert.equal(fixture.take('forward').length, WINDOW_INITIAL + 2);
+});
+
+test('runs that wait for admission during an outage fail like those that were sent', () => {
+  const fixture = new Fixture();
+  fixture.node = '';
+  for (let at = 0; at < 100; at++) fixture.submit();
+  fixture.fake.pass(30_200);
+  assert.deepEqual(
+    fixture.done,
+    Array.from({ length: 100 }, () => 'NO_LEADER'),
+  );
+});
+
+test('after an election, the pending requests are resent over several turns', (t) => {
+  const fixture = new Fixture();
+  const { fake } = fixture;
+  for (let at = 0; at < 250; at++) fixture.read();
+  const turns: number[] = [];
+  t.mock.method(fake.context, 'sendWork', () => turns.push(fake.kernel.turn) > 0);
+  fixture.node = two;
+  fake.pass(100);
+  assert.deepEqual([turns.length, new Set(turns).size], [250, 3]);
+});
+
+test('a timeout tells the client to keep trying only while a burst is being committed', () => {
+  for (const runs of [1, 100]) {
+    const fixture = new Fixture();
+    const { gateway, fake } = fixture;
+    for (let at = 0; at < runs; at++) fixture.submit();
+    const { id } = fixture.take('forward')[0]!.message;
+    gateway.answered(one, { type: 'forwardReply', id, reply: answerOk, hint: noHint });
+    let error: SkeinError | undefined;
+    gateway.read('runs', {}, true, 10_000, (failure) => (error = failure));
+    fake.pass(10_200);
+    assert.deepEqual([error?.code, error?.data['retryable'] === true], ['NO_LEADER', runs > 1]);
+  }
 });

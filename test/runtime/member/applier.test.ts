@@ -78,6 +78,26 @@ test('large entries that are committed one by one share the budget of a turn', (
   assert.equal(applier.index, 5);
 });
 
+test('runs that are committed one by one share the budget of a turn', () => {
+  const runs = Array.from({ length: 100 }, (_, at) => submit(`key-${at}`, 1));
+  const { applier, fake } = new Fixture([genesis, ...runs]);
+  for (let index = 1; index <= 101; index++) applier.commit(index);
+  assert.equal(applier.state.runs.size, 64);
+  fake.pass();
+  assert.equal(applier.state.runs.size, 100);
+});
+
+test('a slow CPU applies fewer entries in a turn', (t) => {
+  const fixture = new Fixture([genesis, drain, drain, drain, drain]);
+  let now = 0;
+  t.mock.method(fixture.fake.context, 'now', () => now);
+  fixture.onApplied = () => void (now += 20);
+  fixture.applier.commit(5);
+  assert.equal(fixture.applier.index, 2);
+  fixture.fake.pass();
+  assert.equal(fixture.applier.index, 5);
+});
+
 test('later log entries wait while a large submission is applied incrementally', () => {
   const { applier, log, fake } = new Fixture([
     genesis,

@@ -36,6 +36,24 @@ test('the last call with a `debounce` key is accepted last, and the others do no
   assert.deepEqual(inputs.slice(-2), ['0', '9']);
 });
 
+test('the jobs of a batch that a busy node has refused are sent in another, with their keys', async () => {
+  const batches: string[][] = [];
+  const accepted = { runId: 'abcd' };
+  const refused = { status: 429, code: 'LIMIT_EXCEEDED', retryable: true };
+  await using server = createServer((request, response) => {
+    void json(request).then((body) => {
+      const { jobs = [] } = body as { jobs?: BatchedJob[] };
+      if (jobs.length > 0) batches.push(jobs.map(({ requestKey }) => requestKey));
+      const answers = jobs.map((_, position) => (position < 10 ? { accepted } : { refused }));
+      response.end(JSON.stringify({ ...accepted, jobs: answers }));
+    });
+  });
+  const skein = connect(await listen(server));
+  await Promise.all(Array.from({ length: 24 }, (_, n) => skein.trigger('mail', n)));
+  assert.equal(batches[0]!.length, 20);
+  assert.deepEqual(batches.slice(1), [batches[0]!.slice(10)]);
+});
+
 test('consecutive runs are polled quickly if the node refuses streams', async () => {
   let polls = 0;
   await using server = createServer(({ url }, response) => {

@@ -41,6 +41,8 @@ _WRITE_SECONDS = 35.0
 RETRY_SECONDS = 0.25
 #: How long a request is repeated while it exceeds the request rate of its token.
 _RATE_PATIENCE_SECONDS = 300.0
+#: How long a request is repeated while the cluster is too busy to accept it.
+_BUSY_PATIENCE_SECONDS = 300.0
 _IDLE_CONNECTIONS_MAX = 16
 #: The list of nodes is requested at most this often, and only along with other requests.
 _LEARN_EVERY_SECONDS = 30.0
@@ -166,6 +168,12 @@ def _foreign_text(status: int, body: bytes) -> str:
 
 def _is_transient(error: ApiError) -> bool:
     return error.code in _TRANSIENT_CODES or bool(error.problem.get("retryable"))
+
+
+def _busy_refusal(failures: Mapping[Endpoint, Exception]) -> ApiError | None:
+    """Returns the answer of a node that is healthy, but cannot accept the request yet."""
+    errors = (error for error in failures.values() if isinstance(error, ApiError))
+    return next((error for error in errors if error.problem.get("retryable")), None)
 
 
 def _must_stay(error: ApiError, request: Request) -> bool:
@@ -369,6 +377,7 @@ class Transport:
 
     def _with_failover(self, request: Request, read: Callable[[Response], _Answer]) -> _Answer:
         deadline: float | None = None
+        busy_deadline: float | None = None
         was_sent = False
         pinned: Endpoint | None = None
         while True:
@@ -409,6 +418,16 @@ class Transport:
             lasting = round_.missing or _lasting_refusal(round_.failures, key)
             if lasting is not None:
                 raise lasting
+            busy = _busy_refusal(round_.failures)
+            if busy is not None:
+                now = time.monotonic()
+                busy_deadline = busy_deadline or min(request.deadline, now + _BUSY_PATIENCE_SECONDS)
+                if now >= busy_deadline:
+                    raise busy
+                # The cluster is up, so this time is no part of an outage.
+                deadline = None
+                time.sleep(RETRY_SECONDS)
+                continue
             deadline = deadline or min(request.deadline, time.monotonic() + self.retry_for)
             # If no node has ever responded, the address is probably wrong, so waiting is useless.
             if time.monotonic() >= deadline or (self.current is None and not was_sent):

@@ -247,5 +247,7 @@ function roleOf(runtime: NodeRuntime, node: NodeId): VoteRole {
 function slotsUsed(runtime: NodeRuntime, node: NodeId): number | undefined {
   const state = runtime.shown?.state;
   const session = state?.sessions.get(state.sessionOfNode.get(node) ?? 0);
-  return session === undefined ? undefined : startedUse(session).milliCpu / 1000;
+  if (session === undefined) return undefined;
+  // A claim stays until its result is committed, although its slot may already run the next module.
+  return Math.min(startedUse(session).milliCpu / 1000, session.capabilities.slots);
 }

@@ -80,7 +80,7 @@ class Faults(ClientTest):
                 requests.append((self.path, self.headers, self.client_address))
                 status, body, length = waiting.pop(0) if waiting else (503, b"", 0)
                 self.send_response(status)
-                if status == 429:
+                if status == 429 and b"busy" not in body:
                     self.send_header("X-Skein-Rate-Limit", "60")
                     self.send_header("Retry-After", "7")
                 self.send_header("Content-Length", str(length or len(body)))
@@ -168,6 +168,12 @@ class Faults(ClientTest):
         client = skein.Client(url, discover=False, retry_for=0)
         client.request("GET", "/x")
         self.assertRaises(skein.NotFoundError, client.request, "GET", "/x")
+
+    def test_a_busy_cluster_is_waited_for_beyond_retry_for(self):
+        busy = (429, b'{"code":"LIMIT_EXCEEDED","retryable":true,"detail":"busy"}', 0)
+        url, requests = self.serve(busy, busy, (200, b"1", 0))
+        self.assertEqual(skein.Client(url, discover=False, retry_for=0).request("POST", "/x"), 1)
+        self.assertEqual(len({headers["Idempotency-Key"] for _, headers, _ in requests}), 1)
 
     def test_a_request_beyond_the_rate_is_repeated_after_retry_after(self):
         url, _ = self.serve((429, b'{"code":"LIMIT_EXCEEDED","retryable":true}', 0), (200, b"1", 0))
