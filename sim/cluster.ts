@@ -33,6 +33,7 @@ import { SimImageEngine } from './ports/image-engine.ts';
 import { literalImageNames } from './ports/image-names.ts';
 import { SimExecutor } from './ports/executor.ts';
 import type { HistoryEvent } from './history/events.ts';
+import { withCpuCost } from './faults/cpu-cost.ts';
 import { Kernel, Process } from './kernel/kernel.ts';
 import { Ledger } from './ledger.ts';
 import { EXACT_CLOCK, type ClockShape } from './kernel/machine-clock.ts';
@@ -359,7 +360,7 @@ export class Cluster {
       ...(node.heartbeatUrl !== undefined && { heartbeatUrl: node.heartbeatUrl }),
       level: node.level,
       timing: mutants === undefined ? timing : mutatedTiming(timing, mutants),
-      probe,
+      probe: withCpuCost(probe, node, process),
       ...(node.elastic && { elastic: node.elastic }),
       // The messages of a comparison would change the course of the scripts that do not expect them.
       storage: { comparisonCheckMs: Infinity, ...this.init.storage },
@@ -505,6 +506,16 @@ export class Cluster {
     );
     node.turnCostMs = turnCostMs;
     if (node.incarnation !== undefined) this.#slowDown(node.incarnation.process, turnCostMs);
+  }
+
+  /** Makes this node take `entryCostMs` to apply a log entry. The normal value is 0. */
+  slowCpu(node: SimNode, entryCostMs: number): void {
+    if (node.entryCostMs === entryCostMs) return;
+    this.line(
+      node.name,
+      entryCostMs === 0 ? 'its CPU is fast again' : `its CPU is slow: ${entryCostMs} ms per entry`,
+    );
+    node.entryCostMs = entryCostMs;
   }
 
   #slowDown(process: Process, turnCostMs: number): void {

@@ -98,6 +98,8 @@ export class SimNode implements NodeView {
   votes = true;
   /** Duration of each event-loop turn; above 0 only on a slow machine. */
   turnCostMs = 0;
+  /** Time to apply a log entry, and again for each run or job that it affects; above 0 only on a slow CPU. */
+  entryCostMs = 0;
   /** Called before each of this node's disk operations. */
   onDiskWrite: (() => void) | undefined;
   /** Injects a fault into a disk operation. Persists across restarts. */

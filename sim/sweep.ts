@@ -28,6 +28,7 @@ Options:
   --batches      Include long lists of short items, so that modules are claimed ahead
   --rows         Add stages over a table to every run, with independent rows
   --stored-jobs  Start jobs of deployed tasks, with small windows
+  --slow-cpus    Include slow CPUs, and with --stored-jobs, large bursts of jobs
   --triggers     Run only triggers, with drains, hanging jobs and long outages
   --seed S       Use the seeds S, S+1, S+2, … (default: the current commit hash)
   --seeds N      Stop after N seeds
@@ -49,6 +50,7 @@ interface SweepArguments {
   readonly batches: boolean;
   readonly rows: boolean;
   readonly storedJobs: boolean;
+  readonly slowCpus: boolean;
   readonly triggers: boolean;
   readonly seed: string;
   readonly seedsMax: number;
@@ -78,6 +80,7 @@ function readArguments(argv: readonly string[]): SweepArguments | undefined {
       batches: { type: 'boolean' },
       rows: { type: 'boolean' },
       'stored-jobs': { type: 'boolean' },
+      'slow-cpus': { type: 'boolean' },
       triggers: { type: 'boolean' },
       stop: { type: 'boolean' },
       help: { type: 'boolean' },
@@ -107,6 +110,7 @@ function readArguments(argv: readonly string[]): SweepArguments | undefined {
     batches: values.batches === true,
     rows: values.rows === true,
     storedJobs: values['stored-jobs'] === true,
+    slowCpus: values['slow-cpus'] === true,
     triggers: values.triggers === true,
     seed: values.seed ?? commit(),
     seedsMax: values.seeds === undefined ? Infinity : number('seeds', values.seeds, 1, 1e9, true),
@@ -159,7 +163,7 @@ class Sweep {
   }
 
   take(outcome: Outcome): void {
-    const { nodes, seconds, parting, httpWorkers, batches, rows, storedJobs, triggers } =
+    const { nodes, seconds, parting, httpWorkers, batches, rows, storedJobs, slowCpus, triggers } =
       this.#args;
     const { violation } = outcome;
     this.totals.add(outcome);
@@ -169,7 +173,7 @@ class Sweep {
         `seed ${outcome.options.seed}: ${violation.invariant} at ${(violation.time / 1000).toFixed(4)} s: ${violation.message.split('\n')[0]}`,
       );
       print(
-        `  npm run sim -- --seed ${outcome.options.seed} --nodes ${nodes} --minutes ${seconds / 60}${partingOption(parting)}${httpWorkers ? ' --http-workers' : ''}${batches ? ' --batches' : ''}${rows ? ' --rows' : ''}${storedJobs ? ' --stored-jobs' : ''}${triggers ? ' --triggers' : ''} --trace`,
+        `  npm run sim -- --seed ${outcome.options.seed} --nodes ${nodes} --minutes ${seconds / 60}${partingOption(parting)}${httpWorkers ? ' --http-workers' : ''}${batches ? ' --batches' : ''}${rows ? ' --rows' : ''}${storedJobs ? ' --stored-jobs' : ''}${slowCpus ? ' --slow-cpus' : ''}${triggers ? ' --triggers' : ''} --trace`,
       );
     }
     if (performance.now() - this.#told < PROGRESS_EVERY_MS) return;
@@ -185,8 +189,18 @@ class Sweep {
 
   /** Starts `jobs` child processes and sends each a new seed whenever it finishes one. */
   async fork(): Promise<void> {
-    const { jobs, nodes, seconds, parting, httpWorkers, batches, rows, storedJobs, triggers } =
-      this.#args;
+    const {
+      jobs,
+      nodes,
+      seconds,
+      parting,
+      httpWorkers,
+      batches,
+      rows,
+      storedJobs,
+      slowCpus,
+      triggers,
+    } = this.#args;
     const worker = (): Promise<void> =>
       new Promise((done, failed) => {
         const child = fork(fileURLToPath(import.meta.url), [
@@ -199,6 +213,7 @@ class Sweep {
             batches,
             rows,
             storedJobs,
+            slowCpus,
             triggers,
           }),
         ]);
@@ -225,12 +240,20 @@ class Sweep {
 
 type EachSeed = Pick<
   SweepArguments,
-  'nodes' | 'seconds' | 'parting' | 'httpWorkers' | 'batches' | 'rows' | 'storedJobs' | 'triggers'
+  | 'nodes'
+  | 'seconds'
+  | 'parting'
+  | 'httpWorkers'
+  | 'batches'
+  | 'rows'
+  | 'storedJobs'
+  | 'slowCpus'
+  | 'triggers'
 >;
 
 function runSeed(
   seed: string,
-  { nodes, seconds, parting, httpWorkers, batches, rows, storedJobs, triggers }: EachSeed,
+  { nodes, seconds, parting, httpWorkers, batches, rows, storedJobs, slowCpus, triggers }: EachSeed,
 ): Outcome {
   const { figures, violation } = simulate({
     seed,
@@ -240,6 +263,7 @@ function runSeed(
     batches,
     rows,
     storedJobs,
+    slowCpus,
     triggers,
     minutes: seconds / 60,
   });

@@ -32,6 +32,8 @@ export interface FaultMix {
   readonly slowEveryMs: number;
   readonly slowMeanMs: number;
   readonly slowTurnMs: number;
+  /** The CPU of one node or of all becomes slow. Only `--slow-cpus` enables this. */
+  readonly slowCpuEveryMs: number;
   /**
    * Mean interval at which a node loses a local prerequisite, such as a mount. Modules then fail on
    * that node immediately.
@@ -111,6 +113,7 @@ export const NO_FAULTS: FaultMix = {
   slowEveryMs: 0,
   slowMeanMs: 0,
   slowTurnMs: 0,
+  slowCpuEveryMs: 0,
   lackEveryMs: 0,
   lackMeanMs: 0,
   clockDrift: 0,
@@ -184,6 +187,7 @@ export function drawFaults(random: Prng, nodes: number): FaultMix {
     ...drawRot(random.fork('rot')),
     ...drawTight(random.fork('tight')),
     ...drawLacks(random.fork('lacks')),
+    slowCpuEveryMs: 0,
     supervisorLostEveryMs: drawSupervisors(random.fork('supervisors')),
     resendRate: random.fork('resends').pick([0, 0.01, 0.05]),
     blobPinnedEveryMs: random.fork('pinned').chance(0.25) ? 4000 : 0,

@@ -16,6 +16,7 @@ import { drawPaths } from './partitions.ts';
 import type { Prng } from '../kernel/prng.ts';
 import { startResending } from './resending.ts';
 import { removalFaults } from './run-removals.ts';
+import { slowCpuFaults } from './slow-cpu.ts';
 
 /**
  * The first fault of each kind occurs within this fraction of the fault phase, so that every kind
@@ -67,7 +68,7 @@ export class FaultInjector implements FaultContext {
       startLaptop(this, parting.extras);
       others.push(...removalFaults(this, parting.extras), ...lossFaults(this, parting.extras));
     }
-    others.push(...(restores?.kinds(this) ?? []));
+    others.push(...(restores?.kinds(this) ?? []), slowCpuFaults(this));
     for (const kind of [partitions, ...this.#machines.kinds(), ...others])
       if (kind.everyMs > 0) this.#repeat(kind, windowMs);
   }

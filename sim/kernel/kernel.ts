@@ -386,6 +386,11 @@ export class Process implements Clock {
     this.#pieceCostMs = pieceCostMs;
   }
 
+  /** Makes the current turn take `ms` longer, for work that it has done on a slow CPU. */
+  spend(ms: number): void {
+    this.#busyUntil = Math.max(this.#busyUntil, this.#kernel.now) + ms;
+  }
+
   get busy(): boolean {
     return this.#queue.length > 0 || this.#busyUntil > this.#kernel.now;
   }

@@ -22,6 +22,7 @@ import { fenceTimeoutApart } from '../scenarios/stalls/fence-timeout-apart.ts';
 import { fenceTimeout } from '../scenarios/stalls/fence-timeout.ts';
 import { loneStalls } from '../scenarios/stalls/lone-stalls.ts';
 import { minorityPolls } from '../scenarios/stalls/minority-polls.ts';
+import { burstOnSlowCpus } from '../scenarios/stalls/burst-on-slow-cpus.ts';
 import { slowElections } from '../scenarios/stalls/slow-elections.ts';
 import { stallAfterGrowth } from '../scenarios/stalls/stall-after-growth.ts';
 
@@ -44,6 +45,7 @@ export const drills = {
   loneStalls,
   stallAfterGrowth,
   slowElections,
+  burstOnSlowCpus,
   minorityPolls,
   fenceTimeout,
   fenceTimeoutApart,

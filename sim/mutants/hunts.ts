@@ -164,6 +164,8 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'no-self-fence', invariants: ['S20'], drill: 'silentWorker', seed: '1' },
   { mutant: 'sole-voter-fences', invariants: ['S193'], drill: 'loneStalls', seed: '1' },
   { mutant: 'sole-voter-lease-kept', invariants: ['S20'], drill: 'stallAfterGrowth', seed: '1' },
+  { mutant: 'starts-unlimited', invariants: ['L9'], drill: 'burstOnSlowCpus', seed: '1' },
+  { mutant: 'tasks-share-a-lane', invariants: ['L9'], drill: 'burstOnSlowCpus', seed: '1' },
   { mutant: 'election-fences', invariants: ['S193'], drill: 'slowElections', seed: '1' },
   { mutant: 'any-voter-extends', invariants: ['S20'], drill: 'minorityPolls', seed: '1' },
   { mutant: 'fence-timeout-not-awaited', invariants: ['S20'], drill: 'fenceTimeout', seed: '1' },

@@ -31,6 +31,7 @@ Random simulations:
   --file-lists         Include long lists of submitted files, whose copies are spread over nodes
   --rows               Add stages over a table to every run, with independent rows
   --stored-jobs        Start jobs of deployed tasks, with small windows
+  --slow-cpus          Include slow CPUs, and with --stored-jobs, large bursts of jobs
   --triggers           Run only triggers, with drains, hanging jobs and long outages
   --basic              Omit awkward data and other later additions, as older regression seeds need
   --mutant NAME[,…]    Disable protocol rules, to verify that the checkers notice
@@ -108,6 +109,7 @@ export interface MainArguments {
   readonly fileLists: boolean;
   readonly rows: boolean;
   readonly storedJobs: boolean;
+  readonly slowCpus: boolean;
   readonly basic: boolean;
   readonly triggers: boolean;
   readonly mutants: readonly string[];
@@ -159,6 +161,7 @@ const OPTIONS: Readonly<Record<string, OptionSpec>> = {
   '--basic': { takes: 'nothing', mode: 'seeds' },
   '--rows': { takes: 'nothing', mode: 'seeds' },
   '--stored-jobs': { takes: 'nothing', mode: 'seeds' },
+  '--slow-cpus': { takes: 'nothing', mode: 'seeds' },
   '--file-lists': { takes: 'nothing', mode: 'seeds' },
   '--triggers': { takes: 'nothing', mode: 'seeds' },
   '--mutant': { takes: 'value' },
@@ -202,6 +205,7 @@ const NOT_WITH_TRIGGERS = [
   '--file-lists',
   '--rows',
   '--stored-jobs',
+  '--slow-cpus',
 ];
 const NODES_MAX = 1000;
 const MINUTES_MAX = 10_000;
@@ -232,6 +236,7 @@ export function parseArguments(argv: readonly string[]): MainArguments {
     basic: given.has('--basic'),
     rows: given.has('--rows'),
     storedJobs: given.has('--stored-jobs'),
+    slowCpus: given.has('--slow-cpus'),
     fileLists: given.has('--file-lists'),
     triggers: given.has('--triggers'),
     mutants: readMutants(one('--mutant')),

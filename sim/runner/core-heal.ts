@@ -93,6 +93,7 @@ export function healNodes(cluster: Cluster, nodes: readonly SimNode[]): void {
     if (node.state === 'down') cluster.bootNode(node);
     cluster.resumeNode(node);
     cluster.slowNode(node, 0);
+    cluster.slowCpu(node, 0);
     node.lacksPrerequisite = false;
     node.failsModule = undefined;
     const { rate } = node.clock;

@@ -67,6 +67,8 @@ export interface SimArguments {
   readonly rows?: boolean;
   /** Whether clients also start jobs of deployed tasks, most of which wait as records. */
   readonly storedJobs?: boolean;
+  /** Whether CPUs become slow. With `storedJobs`, some bursts then exceed what a node admits at once. */
+  readonly slowCpus?: boolean;
   /**
    * Whether triggers and their mishaps take the place of the usual clients and faults.
    * @default false
@@ -147,6 +149,8 @@ export function drawOptions(args: SimArguments): SimOptions {
   };
 }
 
+const SLOW_CPU_EVERY_MS = 12_000;
+
 function drawCommon(args: SimArguments): SimOptions {
   const { seed, nodes, minutes, faults } = args;
   const random = new Prng(`${seed}/options`);
@@ -168,6 +172,7 @@ function drawCommon(args: SimArguments): SimOptions {
   const hasJobs = args.storedJobs === true;
   // These modes have no upgrades, which keeps the histories of their pinned seeds.
   const drawn = args.rows === true || hasJobs ? { ...compatible, upgradeEveryMs: 0 } : compatible;
+  const hasSlowCpus = args.slowCpus === true;
   const isBasic = args.basic === true;
   const moduleMs = durationMeanMs + OVERHEAD_MS + checkpointRate * CHECKPOINTED_MS;
   const hasLongLists = args.batches === true || args.fileLists === true || args.rows === true;
@@ -189,7 +194,7 @@ function drawCommon(args: SimArguments): SimOptions {
       ...(hasJobs && { jobWindows: drawJobWindows(random.fork('job-windows')) }),
     },
     blobRetentionMs,
-    faults: drawn,
+    faults: hasSlowCpus ? { ...drawn, slowCpuEveryMs: SLOW_CPU_EVERY_MS } : drawn,
     parting,
     workload: {
       submitEveryMs,
@@ -216,7 +221,7 @@ function drawCommon(args: SimArguments): SimOptions {
       ...(args.everyNode === true && { everyNode: true }),
       ...(args.fileLists === true && { fileLists: true }),
       ...(args.rows === true && { rows: true }),
-      ...(hasJobs && { storedJobs: drawStoredJobs(random.fork('stored-jobs')) }),
+      ...(hasJobs && { storedJobs: drawStoredJobs(random.fork('stored-jobs'), hasSlowCpus) }),
       ...(repeats === undefined ? {} : { repeats }),
     },
   };

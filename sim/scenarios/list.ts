@@ -238,6 +238,7 @@ import { fenceTimeoutApart } from './stalls/fence-timeout-apart.ts';
 import { fenceTimeout } from './stalls/fence-timeout.ts';
 import { loneStalls } from './stalls/lone-stalls.ts';
 import { minorityPolls } from './stalls/minority-polls.ts';
+import { burstOnSlowCpus } from './stalls/burst-on-slow-cpus.ts';
 import { slowElections } from './stalls/slow-elections.ts';
 import { stallAfterGrowth } from './stalls/stall-after-growth.ts';
 import { crashingModule } from './scheduling/crashing-module.ts';
@@ -313,6 +314,7 @@ export const scenarios: readonly Scenario[] = [
   loneStalls,
   stallAfterGrowth,
   slowElections,
+  burstOnSlowCpus,
   minorityPolls,
   fenceTimeout,
   fenceTimeoutApart,

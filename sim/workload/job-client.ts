@@ -7,6 +7,7 @@ import type { ModuleSpec, Reply, RunSpec } from '../../src/core/cell/spec/types.
 import type { CellState } from '../../src/core/cell/state/state.ts';
 import { encodeValue } from '../../src/core/cell/tables/values.ts';
 import type { RunId } from '../../src/core/lib/ids.ts';
+import type { SkeinError } from '../../src/errors.ts';
 import type { ClientRequest } from '../../src/protocol/messages.ts';
 import type { JobSettings } from '../../src/records/automation/job-settings.ts';
 import { inputOf, type SentJob } from '../checkers/automation/jobs.ts';
@@ -22,6 +23,9 @@ export interface JobRequest extends SentJob {
   readonly version: string;
   readonly occasion: string;
 }
+
+/** Is called with the reply, or with the error that the node reports. */
+type Answered = (reply?: Reply, error?: SkeinError) => void;
 
 export function taskRun(
   name: string,
@@ -72,8 +76,7 @@ export class JobClient {
     return { task, requestKey, settings, row: row.id, version: row.versions[0].id, occasion };
   }
 
-  /** @param done Is called with the reply, or without one if the node reports an error. */
-  start(node: SimNode, job: JobRequest, done: (reply?: Reply) => void = () => {}): void {
+  start(node: SimNode, job: JobRequest, done: Answered = () => {}): void {
     const { jobs } = this.#cluster.checkers;
     const { task: name, row, occasion, settings } = job;
     const known = stateAt(node)
@@ -82,9 +85,9 @@ export class JobClient {
     const version = known?.versions[0].id ?? job.version;
     const fire = { name, row, version, kind: 'manual', occasion, spec: '', job: settings } as const;
     jobs.sent(job);
-    send(node, { type: 'fire', ...fire }, (reply) => {
+    send(node, { type: 'fire', ...fire }, (reply, error) => {
       if (reply?.type === 'run') jobs.answered(job, reply.runId);
-      done(reply);
+      done(reply, error);
     });
   }
 
@@ -124,12 +127,8 @@ function stateAt({ runtime, replica }: SimNode): CellState | undefined {
   return replica?.cell === runtime?.cell ? replica?.state : undefined;
 }
 
-function send(
-  { incarnation }: SimNode,
-  request: ClientRequest,
-  done: (reply?: Reply) => void = () => {},
-): void {
+function send({ incarnation }: SimNode, request: ClientRequest, done: Answered = () => {}): void {
   incarnation?.process.run(() =>
-    incarnation.runtime.request(request, (_error, reply) => done(reply)),
+    incarnation.runtime.request(request, (error, reply) => done(reply, error)),
   );
 }

@@ -21,10 +21,14 @@ export interface StoredJobMix {
   readonly delayRate: number;
   /** Whether clients also cancel all waiting jobs of a task. */
   readonly cancelsTasks: boolean;
+  /** Set if some bursts are larger than a node admits at once. */
+  readonly hasFloods?: true;
 }
 
 const TASKS = ['mail', 'resize', 'charge'];
 const BURST_MAX = 6;
+const FLOOD_JOBS = 50;
+const FLOOD_RATE = 0.1;
 const DELAYS_MS = [0, 500, 3000, 10_000, 25_000];
 const OPERATE_EVERY_MS = 3000;
 const OPERATIONS = ['deploy', 'waiting', 'remove', 'pause', 'pause', 'resume', 'cancel'] as const;
@@ -35,11 +39,12 @@ const OPEN_MAX = 30;
 const SECOND_THOUGHT_MS = 6000;
 const RESUME_AGAIN_MS = 5000;
 
-export function drawStoredJobs(random: Prng): StoredJobMix {
+export function drawStoredJobs(random: Prng, hasFloods: boolean): StoredJobMix {
   return {
     burstEveryMs: random.pick([1500, 3000]),
     delayRate: random.pick([0.2, 0.6]),
     cancelsTasks: random.chance(0.4),
+    ...(hasFloods && { hasFloods }),
   };
 }
 
@@ -120,7 +125,10 @@ export class StoredJobs {
   #burst(): void {
     const random = this.#random;
     const [node, task] = [this.#anyNode(), random.pick(TASKS)];
-    for (let left = random.int(1, BURST_MAX); left > 0 && this.#open.size < OPEN_MAX; left--) {
+    const isFlood = this.#mix.hasFloods === true && random.chance(FLOOD_RATE);
+    const openMax = isFlood ? FLOOD_JOBS : OPEN_MAX;
+    const count = isFlood ? FLOOD_JOBS : random.int(1, BURST_MAX);
+    for (let left = count; left > 0 && this.#open.size < openMax; left--) {
       const job = this.#client.newJob(node, task, this.#drawOptions(task));
       if (job === undefined) return this.#client.deploy(node, this.#drawTask(task));
       this.#open.add(job);

@@ -43,6 +43,7 @@ const SLOW: ReadonlySet<string> = new Set([
   'backfill-apart',
   'backfill-failover',
   'backfill-repair-apart',
+  'burst-on-slow-cpus',
   'busy-machines',
   'cache-age-apart',
   'child-jobs',

@@ -41,6 +41,15 @@ test('stored jobs run once through faults, merges and restores [full]', () => {
   }
 });
 
+test('bursts of stored jobs run once on slow CPUs [full]', () => {
+  for (const parting of [false, true]) {
+    const mode = { parting, storedJobs: true, slowCpus: true };
+    const { violation, figures } = simulate({ seed: 'slow-cpus', nodes: 3, minutes: 0.5, ...mode });
+    assert.equal(violation, undefined, `${JSON.stringify(mode)}: ${violation?.message}`);
+    assert.ok((figures.faults['slowCpus'] ?? 0) > 0);
+  }
+});
+
 test('no time, delivery or file of an unattended cluster is lost in silence [full]', () => {
   for (const seed of ['28', '75']) {
     const { violation, figures } = simulate({ seed, nodes: 3, minutes: 1, triggers: true });

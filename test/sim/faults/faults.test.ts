@@ -51,6 +51,7 @@ const kinds: Readonly<Record<string, Partial<FaultMix>>> = {
   pauses: { pauseEveryMs: EVERY_MS, pauseMeanMs: 1000 },
   suspends: { suspendEveryMs: EVERY_MS, suspendMeanMs: 1000 },
   slowdowns: { slowEveryMs: EVERY_MS, slowMeanMs: 1000, slowTurnMs: 10 },
+  slowCpus: { slowCpuEveryMs: EVERY_MS },
   clockJumps: { clockJumpEveryMs: EVERY_MS, clockJumpMaxMs: 60_000 },
   supervisorLosses: { supervisorLostEveryMs: EVERY_MS },
   clockDrifts: { clockDrift: 0.04 },
