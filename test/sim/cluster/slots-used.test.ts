@@ -7,7 +7,7 @@ test('a node is not shown with more slots in use than it has, while results awai
   const stage = new Stage({ seed: 'slots', mutants: new Set() }, { nodes: 3, slots: 2 });
   stage.form();
   for (const session of stage.replica(stage.leader).state.sessions.values())
-    session.milliCpuUsed = 7000;
+    Object.assign(session, { milliCpuUsed: 7000 });
   const others = nodeViews(stage.leader.runtime!).filter(({ self }) => !self);
   assert.deepEqual(
     others.map(({ slotsUsed }) => slotsUsed),
