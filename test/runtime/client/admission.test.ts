@@ -61,7 +61,7 @@ class Fixture {
 const clusters: readonly (readonly [string, (count: number) => number, number, number])[] = [
   ['a fast cluster', (count) => 2 + count / 10, WINDOW_MAX, WINDOW_MAX],
   ['a slow disk or a distant leader', (count) => 600 + count / 10, WINDOW_MAX, WINDOW_MAX],
-  ['a slow CPU', (count) => 10 * count, WINDOW_MIN, 100],
+  ['a slow CPU', (count) => 10 * count, WINDOW_MIN, 120],
   ['a starved CPU', (count) => 200 * count, WINDOW_MIN, WINDOW_MIN],
 ];
 

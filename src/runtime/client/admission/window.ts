@@ -1,11 +1,12 @@
 /** Decides how many new runs a node may have in flight, from how long their commits take. */
 
-export const WINDOW_MIN = 8;
+/** With fewer, the fixed cost of each commit would take most of a slow CPU. */
+export const WINDOW_MIN = 16;
 /** A slow cluster must survive this many from every node, before any commit has been timed. */
 export const WINDOW_INITIAL = 32;
 export const WINDOW_MAX = 1024;
 /** A burst may add this much to the time of a commit, and so to that of a result or a cancel. */
-const ADDED_MS = 300;
+const ADDED_MS = 500;
 /** A commit may also have to wait for the one before it, which matters on slow disks and links. */
 const QUICKEST_FACTOR = 2;
 /** This is below the time after which a request is resent. */
