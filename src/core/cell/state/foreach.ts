@@ -239,7 +239,8 @@ export function valuesFor(
   position: number,
   from = position,
 ): Outcome['values'] {
-  const values = valuesOfNeed(run, from, omitsFailedValues(run.spec, reader, position));
+  const omitsFailed = omitsFailedValues(run.spec, reader, position, from === position);
+  const values = valuesOfNeed(run, from, omitsFailed);
   if (getsTypes(run.spec, reader)) return values;
   const plain = untyped.get(values) ?? withoutTypes(values);
   if (plain !== values) untyped.set(values, plain);

@@ -23,11 +23,20 @@ export function isCleanup({ condition }: ModuleSpec): boolean {
   return condition !== undefined && (condition.under & ~SUCCESS) !== 0;
 }
 
-/** Whether `reader` gets only the values of successes from the dependency at position `need`. */
-export function omitsFailedValues(run: RunSpec, reader: ModuleSpec, need: number): boolean {
+/**
+ * Whether `reader` gets only the values of successes from the dependency at position `need`.
+ * @param isList False if it reads one item, as a stage reads its own row.
+ */
+export function omitsFailedValues(
+  run: RunSpec,
+  reader: ModuleSpec,
+  need: number,
+  isList = true,
+): boolean {
   if (reader.failedValues !== undefined) return reader.failedValues === 'omit';
   if (run.alignsValues !== true || isCleanup(reader) || takesFailedFiles(reader)) return false;
-  if (run.omitsFailedItems === true && run.modules[need]!.foreach !== undefined) return true;
+  if (isList && run.omitsFailedItems === true && run.modules[need]!.foreach !== undefined)
+    return true;
   const list = reader.foreach?.source;
   if (list?.type === 'files' && list.module === need) return true;
   // A list that a single module has set has no failed items to leave out.
