@@ -99,8 +99,10 @@ test(
         most = Math.max(most, process.memoryUsage().heapUsed);
       }
       console.log(most / 2 ** 20);`;
+    // On a busy machine, marking in the background falls behind by any amount.
+    const marking = ['--no-incremental-marking', '--single-threaded-gc'];
     const flags = ['--max-semi-space-size=8', '--expose-gc', '--input-type=module', '--eval'];
-    const { stdout, stderr } = spawnSync(process.execPath, [...flags, script], {
+    const { stdout, stderr } = spawnSync(process.execPath, [...marking, ...flags, script], {
       encoding: 'utf8',
     });
     assert.equal(stderr, '');
