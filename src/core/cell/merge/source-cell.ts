@@ -2,6 +2,7 @@
 import type { CellId, NodeId, SessionId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { absentNodes, addAbsent, setDivergedCell } from '../rules/partitions/diverged-cells.ts';
+import { supports } from '../spec/level.ts';
 import type { CellEvent } from '../spec/types.ts';
 import type { Imports } from '../state/lineage/lineage-state.ts';
 import { namesOf } from '../state/lineage/lineage.ts';
@@ -61,6 +62,10 @@ export function trackSource(
       addAbsent(state, rival.cell, rival.absent.filter(isAbsent));
   for (const id of [cell, ...rivals.map((rival) => rival.cell)])
     state.lineage.divergedCells.get(id)?.imports?.sources.add(cell);
+  if (supports(state.level, 'triggeredWorkRunsOnce'))
+    for (const rival of state.lineage.divergedCells.values())
+      if (rival.exclusive)
+        state.lineage.divergedCells.set(rival.cell, { ...rival, sharesNewWork: true });
   for (const { runs } of importsFrom(state, cell))
     for (const run of runs)
       if (isRunFinal(state.runs.get(run)?.phase ?? 'cancelled')) runs.delete(run);

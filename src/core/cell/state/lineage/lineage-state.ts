@@ -57,6 +57,11 @@ export interface DivergedCell {
   readonly over: boolean;
   /** Narrows the runs above `after` to those that a merge brought. A stored record may lack it. */
   readonly imports?: Imports | undefined;
+  /**
+   * Set once a merge into this cell has begun, because the diverged cell may then have work that is
+   * newer than `since` too. A merge header omits it.
+   */
+  readonly sharesNewWork?: true;
 }
 
 /** The imported work that a diverged cell may have too. */

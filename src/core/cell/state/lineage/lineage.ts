@@ -261,7 +261,10 @@ export function encodeLineage({ lineage }: CellState): EncodedValue[] {
         ...(isContradicted ? [true] : []),
       ]),
       [...homes].flatMap(([own, all]) => all.map(({ cell, number }) => [own, cell, number])),
-      Array.from(rivals.values(), encodeDivergedCell),
+      Array.from(rivals.values(), (rival) => [
+        ...encodeDivergedCell(rival),
+        ...(rival.sharesNewWork ? [true] : []),
+      ]),
       movingTo,
       eventShift,
       ...(earlierLeader === '' && terms.length === 0 ? [] : [earlierLeader]),
@@ -271,7 +274,7 @@ export function encodeLineage({ lineage }: CellState): EncodedValue[] {
   ];
 }
 
-export function encodeDivergedCell(rival: DivergedCell): EncodedValue {
+export function encodeDivergedCell(rival: DivergedCell): EncodedValue[] {
   const { cell, after, since, absent, vouched, exclusive, yields, over, imports } = rival;
   const words = [...vouched].map(([node, why]) => [node, why]);
   const fields = [cell, after, since, absent, words, exclusive, yields, over];
@@ -322,7 +325,8 @@ export function readDivergedCell(reader: EncodedReader): DivergedCell {
     exclusive: reader.flag(),
     yields: reader.flag(),
     over: reader.flag(),
-    ...(reader.remaining > 0 && { imports: readImports(reader) }),
+    ...(reader.remaining > 1 && { imports: readImports(reader) }),
+    ...(reader.remaining > 0 && reader.flag() && { sharesNewWork: true as const }),
   };
   reader.end();
   return rival;

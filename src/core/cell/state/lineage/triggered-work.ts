@@ -60,7 +60,9 @@ export function isHeldForOtherSide(state: CellState, module: ModuleRecord): bool
  */
 function hasArrivedOnlyHere(state: CellState, { spec, submittedAt }: RunRecord): boolean {
   const isNew = (at: number): boolean =>
-    [...state.lineage.divergedCells.values()].every((cell) => !cell.exclusive || at > cell.since);
+    [...state.lineage.divergedCells.values()].every(
+      ({ exclusive, since, sharesNewWork }) => !exclusive || (at > since && !sharesNewWork),
+    );
   if (spec.trigger === undefined) return false;
   const { name, kind } = spec.trigger;
   const row = state.tables.triggers.rows.get(name)?.find(({ id }) => id === spec.occasion?.trigger);
