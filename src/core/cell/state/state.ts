@@ -26,7 +26,6 @@ import type { Requirement } from '../spec/matching.ts';
 import { emptyLineage, type Origin, type Lineage } from './lineage/lineage-state.ts';
 import type { CellMutant } from '../spec/mutants.ts';
 import { emptyAuditLog, type AuditLog } from './audit.ts';
-import { EvictionOrder } from './finished/eviction-order.ts';
 import { emptyTables, type Tables } from '../tables/snapshot.ts';
 import type {
   Beginning,
@@ -667,8 +666,6 @@ export interface CellState {
   readonly cache: ResultCache<ModuleRecord>;
   /** Derived: the finished runs whose full spec is kept, apart from `failedJobs`, in no fixed order. */
   readonly sources: Map<RunNumber, RunRecord>;
-  /** Derived: the order in which `sources` lose their specs. */
-  readonly evictionOrder: EvictionOrder;
   /** Derived: the total size of the specs in `sources`. */
   sourceBytes: number;
   /** Derived: the finished runs that have `isFailedJob` and their full spec, in no fixed order. */
@@ -806,7 +803,6 @@ export function createCell(hooks: CellHooks): CellState {
     cache: new ResultCache(),
     sources: new Map(),
     sourceBytes: 0,
-    evictionOrder: new EvictionOrder(),
     failedJobs: new Map(),
     sharedParts: new SharedParts(),
     requests: new Map(),

@@ -114,5 +114,4 @@ export function isWhole({ state }: TestCell): void {
   const live = [...state.runs.values()].filter(({ summary }) => !summary);
   assert.ok(live.every((run) => state.live.has(run)));
   assert.deepEqual([state.live.size, again.live.size], [live.length, live.length]);
-  assert.equal(state.evictionOrder.next, again.evictionOrder.next);
 }
