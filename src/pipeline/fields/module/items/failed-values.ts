@@ -18,7 +18,7 @@ export const failedValuesField = defineField({
         'Whether the module gets the output values that a dependency, or an item of one, had set before it failed or was cancelled.',
       reference: 'src/pipeline/fields/module/items/failed-values.md',
       default:
-        '`omit` for a dependency that has items or whose artifacts the module takes, except in a cleanup module and with `failed-files: include`; otherwise `include`',
+        '`omit` for a list of items or a dependency whose artifacts the module takes, except in a cleanup module and with `failed-files: include`; otherwise `include`',
     },
   },
   read(fields): FailedValues {
