@@ -469,7 +469,12 @@ export const hunts: readonly Hunt[] = [
   },
   { mutant: 'poll-failure-not-notified', invariants: ['L42'], drill: 'expiredToken', seed: '1' },
   { mutant: 'equal-triggers-both-fire', invariants: ['S60'], drill: 'schedulesApart', seed: '1' },
-  { mutant: 'triggered-run-not-shared', invariants: ['S61'], drill: 'schedulesApart', seed: '1' },
+  {
+    mutant: 'triggered-run-not-shared',
+    invariants: ['S61', 'S270'],
+    drill: 'schedulesApart',
+    seed: '1',
+  },
   { mutant: 'trigger-origin-local', invariants: ['S60'], drill: 'schedulesApart', seed: '1' },
   { mutant: 'own-image-preferred', invariants: ['S90'], drill: 'imagesApart', seed: '1' },
   { mutant: 'image-rollback-unseen', invariants: ['S90'], drill: 'imagesApart', seed: '1' },
