@@ -98,6 +98,7 @@ import type { Drill } from './drill.ts';
 import { smallVoter } from '../scenarios/consensus/small-voter.ts';
 import { nodesSleep } from '../scenarios/membership/nodes-sleep.ts';
 import { sleepApart } from '../scenarios/partitions/sleep-apart.ts';
+import { callStreams } from '../scenarios/scheduling/call-streams.ts';
 import { claimsAhead } from '../scenarios/scheduling/claims-ahead.ts';
 import { usersShareSlots } from '../scenarios/scheduling/users-share-slots.ts';
 import { historySurvives } from '../scenarios/history/history-survives.ts';
@@ -198,6 +199,7 @@ export const cellDrills = {
   gpusApart,
   crashingModule,
   claimsAhead,
+  callStreams,
   usersShareSlots,
   rowsWithoutRuns,
   filesApart,

@@ -317,6 +317,7 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'queued-loss-counted', invariants: ['S122'], drill: 'claimsAhead', seed: '1' },
   { mutant: 'long-module-queued', invariants: ['S121'], drill: 'claimsAhead', seed: '1' },
   { mutant: 'returned-claim-started', invariants: ['S123'], drill: 'claimsAhead', seed: '1' },
+  { mutant: 'streamed-claim-kept', invariants: ['S124'], drill: 'callStreams', seed: '1' },
   { mutant: 'slot-limit-per-run', invariants: ['S170'], drill: 'usersShareSlots', seed: '1' },
   { mutant: 'shares-per-run', invariants: ['S171'], drill: 'usersShareSlots', seed: '1' },
   { mutant: 'aging-ignores-users', invariants: ['S171'], drill: 'usersShareSlots', seed: '1' },

@@ -11,7 +11,13 @@ import { modulePolicy } from '../../src/core/cell/spec/policy.ts';
 import type { FilesRef, LogRef, Outcome } from '../../src/core/cell/spec/types.ts';
 import type { Cid, Fence, NodeId } from '../../src/core/lib/ids.ts';
 import type { Timer } from '../../src/ports/clock.ts';
-import type { Execution, Executor, LogPiece, WaitingResult } from '../../src/ports/executor.ts';
+import type {
+  CallStream,
+  Execution,
+  Executor,
+  LogPiece,
+  WaitingResult,
+} from '../../src/ports/executor.ts';
 import { RECENT_TREE_CHECK_MS } from '../../src/runtime/worker/recent-trees.ts';
 import {
   behaviourTextOf,
@@ -31,6 +37,7 @@ import {
 } from '../workload/behaviour.ts';
 import { storeSimCheckpoint, readSimCheckpoint } from '../workload/checkpoints.ts';
 import { hasUnstorableOutput, withAwkwardResults } from '../awkward/runs.ts';
+import { SimCallStreams } from './call-streams.ts';
 import type { BlobDisk } from './blob-store.ts';
 import {
   isUsableInput,
@@ -105,6 +112,7 @@ export class SimExecutor implements Executor {
   slowness = (): number => 1;
   /** Gives executions an exact duration and one output file, in place of their usual behaviour. */
   job: ((execution: Execution) => SimJob) | undefined;
+  readonly streams: SimCallStreams;
   readonly #kernel: Kernel;
   readonly #process: Process;
   readonly #modules: Process;
@@ -145,6 +153,28 @@ export class SimExecutor implements Executor {
     this.#shelf = shelf;
     this.#added = added;
     this.#fails = fails;
+    this.streams = new SimCallStreams({
+      modules,
+      begin: ({ execution, callbacks: { done, exited }, cancelled }) => {
+        this.start(execution, done, undefined, exited);
+        if (cancelled !== undefined) this.cancel(execution.fence, 'grace', cancelled);
+      },
+      toNode: (callback) => void kernel.after(0, process, callback),
+    });
+  }
+
+  openStream(fence: Fence): CallStream | undefined {
+    return this.#running.has(fence) ? this.streams.open(fence) : undefined;
+  }
+
+  /** Fails the calls of streams that have not begun, as the node does when it loses its supervisor. */
+  #failStreamed(code: string): void {
+    const ended = { ok: false, values: {}, exitCode: null, tail: '', durationMs: 0 };
+    const startedAt = Math.round(this.#process.wall());
+    for (const { callbacks } of this.streams.abandon())
+      this.#kernel.after(0, this.#process, () =>
+        callbacks.done({ ...ended, startedAt, error: { code, message: 'stopped' } }),
+      );
   }
 
   prepare({ fence }: Execution): void {
@@ -281,6 +311,7 @@ export class SimExecutor implements Executor {
   }
 
   cancel(fence: Fence, mode: 'grace' | 'now', code: string): void {
+    this.streams.cancel(fence, code);
     const running = this.#running.get(fence);
     if (running === undefined) return;
     if (mode === 'now') {
@@ -387,6 +418,7 @@ export class SimExecutor implements Executor {
   }
 
   stop(done: () => void): void {
+    this.#failStreamed('NODE_STOPPING');
     this.#deadline?.cancel();
     for (const running of this.#running.values()) {
       running.stopping = 'NODE_STOPPING';
@@ -400,6 +432,7 @@ export class SimExecutor implements Executor {
    * supervisor sees its pipe close.
    */
   nodeDied(how: 'process' | 'power'): void {
+    this.streams.abandon();
     this.#deadline?.cancel();
     for (const running of this.#running.values()) {
       cancelTimers(running);
@@ -428,6 +461,7 @@ export class SimExecutor implements Executor {
    * failed.
    */
   supervisorDied(): void {
+    this.#failStreamed('SUPERVISOR_LOST');
     for (const running of this.#inSupervisor)
       if (this.#end(running, 'killed', false))
         this.#tell(running, {
@@ -576,6 +610,7 @@ export class SimExecutor implements Executor {
     cancelTimers(running);
     this.#running.delete(running.execution.fence);
     this.#ledger.close(running.record, end, ok, this.#kernel.now);
+    this.streams.ended(running.execution.fence, ok);
     return true;
   }
 

@@ -230,6 +230,7 @@ import { skippedApart } from './merged-runs/skipped-apart.ts';
 import { largeResults } from './scheduling/large-results.ts';
 import { largeResultsApart } from './merged-runs/large-results-apart.ts';
 import { usersShareSlots } from './scheduling/users-share-slots.ts';
+import { callStreams } from './scheduling/call-streams.ts';
 import { claimsAhead } from './scheduling/claims-ahead.ts';
 import { historyApart } from './history/history-apart.ts';
 import { historySurvives } from './history/history-survives.ts';
@@ -472,6 +473,7 @@ export const scenarios: readonly Scenario[] = [
   capabilitySelection,
   queueAtHolder,
   claimsAhead,
+  callStreams,
   usersShareSlots,
   busyMachines,
   clonedDirectory,

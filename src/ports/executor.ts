@@ -380,6 +380,11 @@ export interface Executor {
     exited?: (waiting?: WaitingResult) => void,
   ): void;
   /**
+   * Returns a stream that begins with this execution, a call of a JavaScript function. Returns
+   * undefined if the execution is not in progress.
+   */
+  openStream?(fence: Fence): CallStream | undefined;
+  /**
    * Announces an execution whose inputs are being fetched, so that the executor can get ready
    * meanwhile. `start` need not follow.
    */
@@ -439,6 +444,28 @@ export interface Executor {
   ): void;
   /** Kills all remaining executions and stops the supervisor. */
   stop(done: () => void): void;
+}
+
+/**
+ * Calls of JavaScript functions that use one slot in turn. The executor closes the stream itself when
+ * one of them fails, is slow or is cancelled.
+ */
+export interface CallStream {
+  /** Adds a call that begins once the earlier ones have exited. It never calls back synchronously. */
+  add(execution: Execution, callbacks: StreamedCallbacks): void;
+  /** Returns the calls that have not begun, and any that are added later. */
+  close(): void;
+}
+
+/** Exactly one of `returned` and `done` is called. */
+export interface StreamedCallbacks {
+  /** Called when the call has begun, and its timeout with it. */
+  readonly begun: () => void;
+  /** Called if the call has not begun, and never will. Its fence may be used again. */
+  readonly returned: () => void;
+  /** See `Executor.start`. A call that is refused or lost may end without `begun`. */
+  readonly done: (outcome: Outcome) => void;
+  readonly exited?: ((waiting?: WaitingResult) => void) | undefined;
 }
 
 export interface KeptDirectory {

@@ -42,6 +42,7 @@ export type RuntimeMutant =
   | 'lease-outlives-cell'
   | 'late-start'
   | 'returned-claim-started'
+  | 'streamed-claim-kept'
   | 'conditions-left-open'
   | 'step-is-sleep'
   | 'ages-by-log-time'

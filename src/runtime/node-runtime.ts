@@ -956,6 +956,7 @@ export class NodeRuntime {
     if (replica === undefined) return;
     this.#idle.wake();
     this.worker.lease.review();
+    this.worker.replicaAdvanced();
     this.#digests.answerIfDue();
     const news = events.length > 0 ? events : memberEvents(replica, index);
     if (news.length > 0) this.feed.push(index, news, replica.state, replica.logNow);

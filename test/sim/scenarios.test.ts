@@ -48,6 +48,7 @@ const SLOW: ReadonlySet<string> = new Set([
   'cache-age-apart',
   'child-jobs',
   'continued-repairs',
+  'call-streams',
   'claims-ahead',
   'users-share-slots',
   'clean-shutdown',

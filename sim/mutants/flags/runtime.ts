@@ -216,6 +216,11 @@ export const runtimeMutants = [
     breaks: 'A node returns a recalled claim, but keeps it in its queue.',
   },
   {
+    name: 'streamed-claim-kept',
+    rule: 'claims: claims ahead',
+    breaks: 'A node ignores the recall of a claim that it has added to a stream of calls.',
+  },
+  {
     name: 'late-start',
     rule: 'leases: fencing',
     breaks: 'An effectful module is started although the fence deadline has passed.',

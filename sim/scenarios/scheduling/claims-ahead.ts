@@ -72,7 +72,7 @@ function fill(scene: Scene, length: number, slots = NODES * SLOTS): string {
 }
 
 /** Sends a write to the leader, and waits for its reply. */
-function write(scene: Scene, request: WriteRequest): void {
+export function write(scene: Scene, request: WriteRequest): void {
   let isAnswered = false;
   const { process, runtime } = scene.leader.incarnation!;
   process.run(() => runtime.write(request, () => void (isAnswered = true)));
@@ -87,7 +87,7 @@ function demandNoStart(scene: Scene, key: string, after: string, node?: SimNode)
   scene.demand('S124', count() === before, `an item started after ${after}`);
 }
 
-function demandOnce(scene: Scene, key: string, items: number): void {
+export function demandOnce(scene: Scene, key: string, items: number): void {
   scene.demandSuccess(key, 60_000);
   const { length } = scene.executionsOf(key);
   scene.demand('S123', length === items, `${items} items had ${length} executions`);

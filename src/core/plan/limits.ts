@@ -131,17 +131,21 @@ export const LARGE_ITEM_BYTES_MIN = 16 * 1024 * 1024;
  * grouping and copying results, committing them and assigning the next claim, also on slow disks.
  */
 export const AHEAD_MS = 400;
+/** A module that takes at most this long costs less than its own recall, so it moves only in groups. */
+export const QUICK_MODULE_MS_MAX = 25;
+/** An idle node takes over no quick modules from a queue with less work than this for each slot. */
+export const TAKEOVER_WORK_MS_MIN = 100;
 /** Time after the last success of a kind of module for which its measured duration is used. */
 export const MEASUREMENT_VALID_MS = 10_000;
 /** Maximum number of kinds of modules whose durations are kept. The oldest are evicted. */
 export const MEASURED_KINDS_MAX = 1_000;
 /** Maximum number of modules in the queue of one node. */
-export const QUEUED_PER_NODE_MAX = 256;
+export const QUEUED_PER_NODE_MAX = 512;
 /**
  * A node with more slots gets no queue. Its short modules end faster than the leader can record
  * them, so a queue would only add to the leader's work.
  */
-export const AHEAD_SLOTS_MAX = 2 * QUEUED_PER_NODE_MAX;
+export const AHEAD_SLOTS_MAX = 512;
 /** Maximum number of runs with the same requirements that are examined for claims ahead. */
 export const AHEAD_QUEUES_MAX = 32;
 /** Time for which a node gets no claims ahead after it has returned one. */

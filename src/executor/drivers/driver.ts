@@ -94,8 +94,8 @@ export interface JobRequest {
   readonly onAbsent?: () => void;
   /** Answers a request of the job's process, which is untrusted JSON text. It must not reject. */
   readonly onRequest?: (body: string, hasEnded: () => boolean) => Promise<object>;
-  /** Called when the execution has ended, before the outcome is reported. */
-  readonly onEnd?: (outcome: Outcome) => void;
+  /** Called before the outcome is reported, or without one if a stream returns the execution. */
+  readonly onEnd?: (outcome?: Outcome) => void;
 }
 
 export interface TaskResult {

@@ -49,11 +49,13 @@ export interface JobFactory {
   freeGpus?(keys: readonly string[]): Promise<unknown>;
   /** Ends idle processes if memory is scarce. Called every PROGRESS_READ_MS while any job runs. */
   freeMemory?(): void;
+  /** See `CallStream.close` and `JobHead.stream`. */
+  closeStream?(stream: number): void;
   /** Called when the supervisor exits. The factory must not start any process afterwards. */
   stop?(): void;
 }
 
-/** One execution in the supervisor. It enforces its own timeout, and calls `JobTools.onEnd` exactly once. */
+/** One execution in the supervisor. It enforces its own timeout, and calls `JobTools.onEnd` or `onReturned` exactly once. */
 export interface Job {
   /**
    * Whether the job is killed at the fence deadline, which passes when the node has lost contact
@@ -122,6 +124,10 @@ export interface JobTools extends HookTools {
   readonly onEnd: JobEnd;
   /** Reports that a job needs its slot no longer, while its result waits for a stop signal. */
   readonly onExited?: (id: number, head: ExitedHead) => void;
+  /** Reports that a job of a stream has begun. */
+  readonly onBegun?: (id: number) => void;
+  /** Reports that a job of a stream will not begin. */
+  readonly onReturned?: (id: number) => void;
   readonly children?: ChildWatch;
   /** Reports that a job's log file was created, or that its oldest segment was deleted. */
   readonly onLive: (id: number, live: LiveLog) => void;

@@ -1,6 +1,11 @@
 /** The node's record of one execution in progress. */
 import type { FilesRef, Outcome } from '../../core/cell/spec/types.ts';
-import type { Execution, Progress, WaitingResult } from '../../ports/executor.ts';
+import type {
+  Execution,
+  Progress,
+  StreamedCallbacks,
+  WaitingResult,
+} from '../../ports/executor.ts';
 import type { ErrorCode } from '../../errors.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { ERROR_MESSAGE_BYTES_MAX } from '../shared/limits.ts';
@@ -12,6 +17,12 @@ import type { Handle, JobRequest } from '../drivers/driver.ts';
 import type { SecretMask } from '../shared/secret-mask.ts';
 import { clipText } from '../shared/tail.ts';
 import type { ResolvedOutput } from '../shared/computed-outputs.ts';
+
+/** The place of an execution that was added to a `CallStream`. */
+export interface Streamed extends Pick<StreamedCallbacks, 'begun' | 'returned'> {
+  /** See `JobHead.stream`. */
+  readonly stream: number;
+}
 
 export interface ActiveExecution {
   readonly id: number;
@@ -30,6 +41,7 @@ export interface ActiveExecution {
   readonly checkpointed: ((checkpoint: FilesRef) => void) | undefined;
   /** See `Executor.start`. */
   readonly exited: ((waiting?: WaitingResult) => void) | undefined;
+  readonly streamed: Streamed | undefined;
   /** When the result began to wait for a stop signal, if it does. */
   waitingSince?: number;
   readonly startedWall: number;

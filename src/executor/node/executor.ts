@@ -13,6 +13,7 @@ import type { Fence } from '../../core/lib/ids.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type {
   CacheCopies,
+  CallStream,
   Execution,
   Executor,
   KeptDirectory,
@@ -25,7 +26,7 @@ import { forgetEngine } from '../capabilities/container-engine.ts';
 import type { Runner, TaskResult } from '../drivers/driver.ts';
 import { drivers, forEachDriver } from '../drivers/registry.ts';
 import type { ExecutorInit } from './executor-init.ts';
-import { failedOutcome, timesOf, type ActiveExecution } from './active.ts';
+import { failedOutcome, timesOf, type ActiveExecution, type Streamed } from './active.ts';
 import { stopMessage } from '../drivers/job.ts';
 import { EXECUTIONS_MAX } from '../shared/limits.ts';
 import type { CancelMode } from '../shared/messages.ts';
@@ -84,6 +85,10 @@ class NodeExecutor implements ProcessExecutor {
     this.#clock = init.clock;
     this.#supervised = new SupervisedExecutions(init, {
       ended: (active, outcome) => this.#finish(active, outcome),
+      returned: (active) => {
+        this.#active.delete(active.execution.fence);
+        active.streamed?.returned();
+      },
       begin: (active) => this.#begin(active),
       supervisorStarted: () => {
         for (const runner of Object.values(this.#runners)) runner.supervisorStarted?.();
@@ -114,11 +119,29 @@ class NodeExecutor implements ProcessExecutor {
     if (isSupervised({ execution })) this.#supervised.prepare();
   }
 
+  openStream(fence: Fence): CallStream | undefined {
+    const first = this.#active.get(fence);
+    const supervised = this.#supervised;
+    if (first?.execution.spec.action.type !== 'bundle' || !supervised.has(first)) return undefined;
+    const { id: stream } = first;
+    const { pid } = supervised;
+    return {
+      add: (execution, { begun, returned, done, exited }) => {
+        if (!supervised.isAlive(pid)) return this.#clock.defer(returned);
+        this.start(execution, done, undefined, exited, { stream, begun, returned });
+      },
+      close() {
+        if (supervised.isAlive(pid)) supervised.closeStream(stream);
+      },
+    };
+  }
+
   start(
     given: Execution,
     done: (outcome: Outcome) => void,
     checkpointed?: (checkpoint: FilesRef) => void,
     exited?: (waiting?: WaitingResult) => void,
+    streamed?: Streamed,
   ): void {
     const execution = withNodeSecrets(given, this.#init.confinement?.user);
     // A function in the node's own process sees every later change of the environment.
@@ -142,6 +165,7 @@ class NodeExecutor implements ProcessExecutor {
       remark: '',
       checkpointed,
       exited,
+      streamed,
       startedWall: this.#clock.wall(),
       startedAt: this.#clock.now(),
       handle: undefined,

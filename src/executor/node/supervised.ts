@@ -64,6 +64,8 @@ const IDLE_LOSSES_MAX = 2;
 export interface SupervisedEvents {
   /** Called when an execution has ended, successfully or not. */
   readonly ended: (active: ActiveExecution, outcome: Outcome) => void;
+  /** Called when a stream has returned an execution. */
+  readonly returned: (active: ActiveExecution) => void;
   /** Starts an execution that `park` has postponed. */
   readonly begin: (active: ActiveExecution) => void;
   readonly supervisorStarted: () => void;
@@ -215,6 +217,7 @@ export class SupervisedExecutions {
         ...this.#fixedPathOf(execution),
         ...files,
         ...cacheHeadsOf(execution, () => this.blobStore),
+        ...(active.streamed && { stream: active.streamed.stream }),
       };
       this.#send(active, before, head, request.body);
     } catch (error) {
@@ -224,6 +227,20 @@ export class SupervisedExecutions {
     active.request = request;
     this.#warmGpus.started(execution);
     return this.#handleOf(active);
+  }
+
+  /** Whether the supervisor has been sent this execution, and has not reported its end. */
+  has({ id, sendingFiles, recording }: ActiveExecution): boolean {
+    return this.#told.has(id) && sendingFiles === undefined && recording === '';
+  }
+
+  /** Whether the supervisor with this process ID still takes messages. */
+  isAlive(pid: number | undefined): boolean {
+    return pid === this.#link.pid && !this.#link.clearing && !this.#isStopped;
+  }
+
+  closeStream(stream: number): void {
+    this.#link.send('close-stream', stream);
   }
 
   sendToDriver(head: DriverHead, body?: string): void {
@@ -379,7 +396,9 @@ export class SupervisedExecutions {
     const active = this.#told.get(line.id);
     if (line.kind === 'checkpoint') return this.#keep(line, active);
     if (active === undefined) return;
-    if (line.kind === 'progress') active.progress = JSON.parse(line.head) as Progress;
+    if (line.kind === 'begun') active.streamed?.begun();
+    else if (line.kind === 'returned') this.#onReturned(active);
+    else if (line.kind === 'progress') active.progress = JSON.parse(line.head) as Progress;
     else if (line.kind === 'log') active.live = JSON.parse(line.head) as LiveLog;
     else if (line.kind === 'taken')
       active.taken.push(...(JSON.parse(line.head) as TakenHead).files);
@@ -404,6 +423,12 @@ export class SupervisedExecutions {
     const reply = await request?.onRequest?.(body, hasEnded);
     if (reply !== undefined && !hasEnded())
       this.#link.send('reply', id, head, JSON.stringify(reply));
+  }
+
+  #onReturned(active: ActiveExecution): void {
+    this.#forget(active);
+    active.request?.onEnd?.();
+    this.#events.returned(active);
   }
 
   #onExited(active: ActiveExecution, { hasSucceeded }: ExitedHead): void {

@@ -83,12 +83,15 @@ export class PipePool {
  * Opens a pipe from the pool. The path is undefined if named pipes are unavailable. Throws
  * file-system errors.
  */
-function openForReading(stock: PipePool): [path: string | undefined, fd: number] {
+export function openNamedPipe(
+  stock: PipePool,
+  access: number,
+): [path: string | undefined, fd: number] {
   for (let isSecond = false; ; isSecond = true) {
     const path = stock.take();
     if (path === undefined) return [undefined, -1];
     try {
-      return [path, openSync(path, constants.O_RDONLY | constants.O_NONBLOCK)];
+      return [path, openSync(path, access | constants.O_NONBLOCK)];
     } catch (error) {
       if (isSecond || (error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
       stock.forget();
@@ -129,7 +132,7 @@ export class OutputPipe {
       this.#flush();
       onEnd();
     };
-    const [path, readFd] = openForReading(stock);
+    const [path, readFd] = openNamedPipe(stock, constants.O_RDONLY);
     this.#path = path;
     if (path === undefined) return;
     try {

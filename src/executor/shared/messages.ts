@@ -3,9 +3,10 @@
  * framing.
  *
  *     node → supervisor   init, files, start, driver, cancel, deadline, prune, free-gpus,
- *                         await-idle, retire, stop, reply
+ *                         await-idle, retire, stop, reply, close-stream
  *     supervisor → node   ready, note, log, kept, index, taken, cached, progress, checkpoint,
- *                         service, summary, absent, exited, end, gpus-freed, idle, request
+ *                         service, summary, absent, exited, end, gpus-freed, idle, request,
+ *                         begun, returned
  */
 import type { PackageEnvironment } from '../../ports/packages.ts';
 import type { FileMarks } from '../../core/cell/spec/types.ts';
@@ -108,6 +109,11 @@ export interface JobHead {
   readonly program?: ProgramHead;
   /** It is set if the module has `fixed-path`. */
   readonly fixedPath?: FixedPathSupport;
+  /**
+   * Set for a call that was added to a `CallStream`. It is the job ID of the stream's first call. The
+   * supervisor sends `begun` or `returned` for such a job.
+   */
+  readonly stream?: number;
 }
 
 /** Whether the execution's directory appears at the fixed path. */

@@ -2,11 +2,14 @@
  * Replaces secrets in a module's output with `***`. All searching is done on Latin-1 strings, in
  * which one character is one byte, so output need not be valid UTF-8.
  */
+import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
+import { trimOldest } from '../../core/lib/collections/trim-oldest.ts';
 import type { SecretValue } from '../../ports/executor.ts';
 import { base64Forms, hostForms, QUOTING, textForms, unquotedForms } from './secret-forms.ts';
 import { search, union, without, type Found, type Range } from './text-search.ts';
 
 const MASK = '***';
+const NO_BYTES = new Uint8Array(0);
 /** In a message that may have been shortened, any part of a secret this long is masked. */
 const FRAGMENT_BYTES = 12;
 /** A line break after this many base64 characters is taken for the wrapping of an encoder. */
@@ -30,6 +33,7 @@ const ESCAPE_SEQUENCE = new RegExp(
 /** A secret is found with this many bytes of quoting or colour codes for each of its own. */
 const IGNORED_BYTES_PER_BYTE_MAX = 64;
 const HOST_BYTES_MAX = 253;
+const RECENT_MASKS_MAX = 16;
 
 /** Masks one stream of output, in which a secret may be split between chunks. */
 export interface MaskedStream {
@@ -39,19 +43,19 @@ export interface MaskedStream {
   end(): Uint8Array;
 }
 
-/** Most executions have no secrets, and share the mask of the node's credentials. */
-let shared: { readonly key: string; readonly mask: SecretMask } | undefined;
+/** The latest masks, by their values. Building one takes longer than a quick call. */
+const recentMasks = new Map<string, SecretMask>();
 
 /** Returns undefined if there is nothing to mask. */
 export function maskOf(
   secrets: readonly SecretValue[] = [],
   credentials: readonly SecretValue[] = [],
 ): SecretMask | undefined {
-  if (secrets.length > 0) return new SecretMask(secrets, credentials);
-  if (credentials.length === 0) return undefined;
-  const key = JSON.stringify(credentials);
-  if (shared?.key !== key) shared = { key, mask: new SecretMask([], credentials) };
-  return shared.mask;
+  if (secrets.length + credentials.length === 0) return undefined;
+  const key = JSON.stringify([secrets, credentials]);
+  const mask = getOrCreate(recentMasks, key, () => new SecretMask(secrets, credentials));
+  trimOldest(recentMasks, RECENT_MASKS_MAX);
+  return mask;
 }
 
 export class SecretMask {
@@ -120,7 +124,7 @@ export class SecretMask {
     return {
       write: ({ buffer, byteOffset, byteLength }) =>
         release(held + Buffer.from(buffer, byteOffset, byteLength).toString('latin1'), false),
-      end: () => release(held, true),
+      end: () => (held === '' ? NO_BYTES : release(held, true)),
     };
   }
 

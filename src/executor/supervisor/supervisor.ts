@@ -136,6 +136,8 @@ class Supervisor {
       onCheckpoint: sender('checkpoint'),
       onCached: sender('cached'),
       onExited: sender('exited'),
+      onBegun: (id) => writer.send('begun', id),
+      onReturned: (id) => this.#onReturned(id),
       onAbsent: sender('absent'),
       onRequest: ({ id, head, body }) => writer.send('request', id, head, body),
       onPoolEmpty: () => this.#reportIdle(),
@@ -173,6 +175,9 @@ class Supervisor {
         this.#jobs.get(line.id)?.cancel(mode, code);
         return;
       }
+      case 'close-stream':
+        for (const factory of Object.values(this.#factories)) factory?.closeStream?.(line.id);
+        return;
       case 'reply':
         this.#jobs.get(line.id)?.reply?.(line);
         return;
@@ -285,6 +290,12 @@ class Supervisor {
     if (job.exclusive && performance.now() >= this.#deadline) job.cancel('now', 'MODULE_FENCED');
     else if (this.#tools.signals.isSpreading) job.cancel('now', 'NODE_STOPPING');
     else job.start(body);
+  }
+
+  #onReturned(id: number): void {
+    if (this.#ending || !this.#jobs.delete(id)) return;
+    this.#writer.send('returned', id);
+    this.#reportIdle();
   }
 
   #onEnd(...[id, head, values, log, problem, taken, logIndex = '']: Parameters<JobEnd>): void {

@@ -49,6 +49,8 @@ export class ProgressReporter {
         this.#routine.wake();
         gate.start(...execution);
       },
+      isReady: (...claim) => gate.isReady(...claim),
+      stream: (...execution) => gate.stream(...execution),
       prefetch: (...claim) => gate.prefetch(...claim),
       cancel: (...fence) => gate.cancel(...fence),
       fenced: () => gate.fenced(),

@@ -43,6 +43,10 @@ export class CarriedExecutions<Running> {
     return this.#pieces.get(fence);
   }
 
+  delete(fence: Fence): void {
+    this.#pieces.delete(fence);
+  }
+
   claims(): CarriedClaim[] {
     return Array.from(this.#pieces, ([fence, { runId }]) => ({ runId, fence }));
   }

@@ -7,9 +7,11 @@ import type { QueuedStart } from '../../core/cell/spec/commands.ts';
 import type { RunningClaim, RunSpec } from '../../core/cell/spec/types.ts';
 import type { Fence, RunId } from '../../core/lib/ids.ts';
 import { SHORT_MODULE_MS_MAX } from '../../core/plan/limits.ts';
+import type { Execution } from '../../ports/executor.ts';
 import type { AssignItem } from '../../protocol/messages.ts';
 import type { NodeContext } from '../context.ts';
 import type { Routine } from '../routine.ts';
+import type { ClaimFiles } from './claim-files.ts';
 import { claimOf } from './execution.ts';
 
 /** The longest time for which a start remains unreported. */
@@ -21,6 +23,8 @@ export interface QueuedClaim {
   readonly item: AssignItem;
   readonly runId: RunId;
   readonly spec: RunSpec;
+  readonly execution: Execution;
+  readonly files: ClaimFiles;
   /** When the claim was queued, in monotonic ms. */
   readonly at: number;
   /** Stops fetching the claim's inputs early. */
@@ -36,6 +40,10 @@ export interface ClaimQueueHooks {
   fits(claim: QueuedClaim): boolean;
   /** Returns whether the claim is running now. */
   start(claim: QueuedClaim): boolean;
+  /** Adds a claim that does not fit to a stream, if one can take it. See ./call-streams.ts. */
+  stream(claim: QueuedClaim): boolean;
+  /** Declines the claims in streams, unless they turn out to have begun. */
+  recallStreamed(): void;
   decline(claims: RunningClaim[]): void;
   report(starts: QueuedStart[]): void;
 }
@@ -43,7 +51,10 @@ export interface ClaimQueueHooks {
 export class ClaimQueue {
   readonly #context: NodeContext;
   readonly #hooks: ClaimQueueHooks;
-  readonly #claims = new Map<Fence, QueuedClaim>();
+  #claims = new Map<Fence, QueuedClaim>();
+  /** The highest fence since the queue was last cleared. */
+  #fenceMax = 0;
+  #isUnsorted = false;
   /** The claims whose start is not reported yet, and when each started, in monotonic ms. */
   readonly #unreported = new Map<Fence, { readonly claim: RunningClaim; readonly at: number }>();
   readonly #reports: Routine;
@@ -76,25 +87,45 @@ export class ClaimQueue {
     return Array.from(this.#claims.values(), ({ item }) => item);
   }
 
+  /** Adds a claim at the place of its fence. One that a stream has returned regains its place. */
   add(claim: QueuedClaim): void {
-    this.#claims.set(claim.item.fence, claim);
+    const { fence } = claim.item;
+    this.#isUnsorted ||= fence < this.#fenceMax;
+    this.#fenceMax = Math.max(fence, this.#fenceMax);
+    this.#claims.set(fence, claim);
   }
 
-  /** Starts claims in order while they fit. */
+  /** Starts claims in order while they fit, or adds them to streams. */
   advance(): void {
-    for (const next of this.#claims.values()) {
-      if (!this.#hooks.fits(next)) return;
+    for (const next of this.#inOrder()) {
+      const { fence } = next.item;
+      if (!this.#hooks.fits(next)) {
+        if (!this.#hooks.stream(next)) return;
+        this.#claims.delete(fence);
+        continue;
+      }
       if (!this.#hooks.isOpen()) return this.returnAll();
-      const claim = claimOf(next.item);
-      this.#claims.delete(claim.fence);
-      if (!this.#hooks.start(next)) next.withdraw();
-      else this.#unreported.set(claim.fence, { claim, at: this.#context.now() });
-      this.#reports.wake();
+      this.#claims.delete(fence);
+      if (this.#hooks.start(next)) this.started(next.item);
+      else next.withdraw();
     }
+  }
+
+  /** Notes the start of a claim that has left the queue. */
+  started(item: AssignItem): void {
+    this.#unreported.set(item.fence, { claim: claimOf(item), at: this.#context.now() });
+    this.#reports.wake();
+  }
+
+  #inOrder(): MapIterator<QueuedClaim> {
+    if (this.#isUnsorted) this.#claims = new Map([...this.#claims].toSorted(([a], [b]) => a - b));
+    this.#isUnsorted = false;
+    return this.#claims.values();
   }
 
   /** Declines all claims, so that the leader can place them again. */
   returnAll(): void {
+    this.#hooks.recallStreamed();
     if (!this.isEmpty) this.#hooks.decline(this.clear().map(claimOf));
   }
 
@@ -103,7 +134,7 @@ export class ClaimQueue {
    * execution that has lost its claim continues, and holds slots that the leader counts as free.
    */
   returnIfStalled(): void {
-    const [oldest] = this.#claims.values();
+    const [oldest] = this.#inOrder();
     if (oldest !== undefined && this.#context.now() - oldest.at > QUEUED_MS_MAX) this.returnAll();
   }
 
@@ -119,6 +150,7 @@ export class ClaimQueue {
   clear(): AssignItem[] {
     const items = this.items();
     for (const { fence } of items) this.drop(fence);
+    this.#fenceMax = 0;
     return items;
   }
 

@@ -17,13 +17,14 @@ import type {
   RunningClaim,
   RunSpec,
 } from '../../core/cell/spec/types.ts';
-import type { Fence, RunId, RunNumber, SessionId } from '../../core/lib/ids.ts';
+import type { Fence, MemberId, RunId, RunNumber, SessionId } from '../../core/lib/ids.ts';
 import { spaceShortageOf } from '../../ports/disk.ts';
-import { INPUT_BYTES_OUTPUT } from '../../ports/executor.ts';
+import { INPUT_BYTES_OUTPUT, type Execution } from '../../ports/executor.ts';
 import type { AssignItem, WorkMessage } from '../../protocol/messages.ts';
 import { ENGINE_TOOL } from '../../core/cell/spec/builtin-tools.ts';
 import type { SpaceFailure } from '../blobs/space-shortage.ts';
 import type { NodeContext } from '../context.ts';
+import type { Routine } from '../routine.ts';
 import type { Deliveries } from './deliveries.ts';
 import { claimOf, executionOf, filesOfClaim, requiresOfClaim, templateOf } from './execution.ts';
 import { FenceMemory } from './fence-memory.ts';
@@ -32,13 +33,15 @@ import { GPU_LOST, GpuWatch } from './gpu-watch.ts';
 import { executorIdOf } from '../../core/lib/gpus/warm.ts';
 import { gpuListText } from '../../core/lib/gpus/text.ts';
 import { WITHDRAWN_FENCE, type GpuHolder } from '../../records/gpus.ts';
-import type { InputGate } from './input-gate.ts';
+import type { ExecutionCallbacks, InputGate } from './input-gate.ts';
 import type { WorkerLease } from '../fencing/worker-lease.ts';
 import { CarriedExecutions } from './carried-executions.ts';
 import { Backoff, type BackoffReason } from './backoff.ts';
 import { ModuleLog } from './module-log.ts';
 import { hasCodeOf, SpecCache, type KnownSpec } from './spec-cache.ts';
-import { ClaimSecretOpener } from '../secrets/claim-secrets.ts';
+import { ClaimSecretOpener, type ClaimSecrets } from '../secrets/claim-secrets.ts';
+import { CallStreams, isStreamable } from './call-streams.ts';
+import { FailureRule, failsFast } from './failure-rule.ts';
 import { ClaimQueue, type QueuedClaim } from './claim-queue.ts';
 import type { QueuedStart } from '../../core/cell/spec/commands.ts';
 import { sentence } from '../../core/cell/spec/sentences.ts';
@@ -50,6 +53,8 @@ import { resultOf } from './execution-result.ts';
 import { passesFailedFiles } from '../../core/cell/state/failed-files/rule.ts';
 
 const ROUND_SLOT_REST_MS = 2000;
+/** A member waits this long for its replica to get the run of a queued claim, before it asks the leader. */
+const REPLICA_WAIT_MS = 100;
 /** An execution that uses less disk space than this is never blamed for a full disk. */
 const LARGEST_BYTES_MIN = 1024 * 1024;
 
@@ -62,13 +67,20 @@ const TROUBLE_SHOWN_MS_MIN = 30_000;
 interface Running {
   /** The claim, with the run and module numbers of the current cell. */
   item: Assigned;
-  /** The slots and the bytes of memory that the execution holds until its processes have ended. */
+  readonly module: ModuleSpec;
+  /**
+   * The slots and the bytes of memory that the execution holds until its processes have ended. In a
+   * stream, the oldest call holds them for all.
+   */
   cpu: number;
   memory: number;
   /** Whether its result is waiting, and no queued claim has taken its slot. */
   hasLeftSlotIdle?: true;
   gpus: GpuGrant;
   readonly exclusive: boolean;
+  readonly isStreamable: boolean;
+  /** Logs the execution's end. It is set when the execution begins. */
+  logEnd: ((outcome: Outcome) => void) | undefined;
   /** Whether the module is assigned only to nodes that advertise a container engine. */
   readonly needsEngine: boolean;
   /** The time between SIGTERM and SIGKILL. */
@@ -108,9 +120,14 @@ export type Assigned = AssignItem & {
 };
 
 export interface ExecutionsHooks extends FullDiskHooks {
-  readonly inputs: Pick<InputGate, 'start' | 'prefetch' | 'cancel'>;
+  readonly inputs: Pick<InputGate, 'start' | 'prefetch' | 'cancel' | 'isReady' | 'stream'>;
   /** Returns a run's specification from the local replica, if there is one. */
   specOf(run: RunNumber): { readonly runId: RunId; readonly spec: RunSpec } | undefined;
+  /**
+   * Returns the member ID for the session: '' if the node stores no log, or undefined if that is
+   * not decided yet.
+   */
+  member(): MemberId | '' | undefined;
   /** Whether the disk has enough free space, and the node's options let it take work now. */
   hasRoom(): boolean;
   /** Whether the node offers a slot to the round of a publisher, even if it lacks disk space. */
@@ -156,12 +173,26 @@ export class Executions {
   readonly #foreign = new Map<Fence, Running>();
   /** The executions that were asked to stop and have not ended. */
   readonly #beingStopped = new Set<Running>();
+  readonly #streams: CallStreams<Running>;
+  /**
+   * The executions in streams that are not known to have begun, and what to do with each if it is
+   * returned. Any of them may be running, so they are in `#running` or `#foreign` too.
+   */
+  readonly #streamed = new Map<Running, 'keep' | 'decline'>();
+  /** Returned claims that will be declined in one message. */
+  readonly #toDecline: RunningClaim[] = [];
+  #isAdvanceDue = false;
+  /** Whether a new session waits until `#streamed` is empty. */
+  #isSessionWaiting = false;
+  readonly #failures = new FailureRule();
   readonly #carried = new CarriedExecutions<Running>();
   readonly #done = new FenceMemory();
   /** Claims that this node has declined. The leader may miss the message and send them again. */
   readonly #declined = new FenceMemory();
   /** Claims whose run specification has not arrived yet. */
   readonly #waitingForSpec = new Map<Fence, Assigned>();
+  readonly #replicaWait: Routine;
+  #isReplicaCheckDue = false;
   #cpuUsed = 0;
   /** The monotonic time before which the node offers no extra slot for a round. */
   #roundSlotFrom = -Infinity;
@@ -185,14 +216,24 @@ export class Executions {
     this.#log = new ModuleLog(init.context);
     this.#secrets = new ClaimSecretOpener(init.context);
     this.#specs = new SpecCache(init.context, (run) => this.#startWaiting(run));
-    const { context, lease } = init;
-    this.queue = new ClaimQueue(context, {
-      isOpen: () => lease.isValid && this.slotsOffered(context.now()) >= context.capabilities.slots,
-      fits: (claim) => this.#fits(claim),
-      start: ({ item, runId, spec, withdraw }) => {
-        this.#start(item, runId, spec, withdraw);
-        return this.#running.has(item.fence);
+    const { context } = init;
+    this.#replicaWait = context.routine(
+      () => REPLICA_WAIT_MS,
+      () => {
+        this.askForSpecs();
+        return false;
       },
+    );
+    this.#streams = new CallStreams(context.ports.executor);
+    this.queue = new ClaimQueue(context, {
+      isOpen: () => this.#isOpen(),
+      fits: (claim) => this.#fits(claim),
+      start: (claim) => {
+        this.#start(claim, claim.withdraw, claim.execution);
+        return this.#running.has(claim.item.fence);
+      },
+      stream: (claim) => this.#stream(claim),
+      recallStreamed: () => this.#recallAllStreamed(),
       decline: (claims) => this.#decline(claims, false),
       report: init.reportStarts,
     });
@@ -291,7 +332,18 @@ export class Executions {
   /** Returns the fences of the claims that were granted ahead and have not started. */
   queued(): Fence[] {
     const waiting = [...this.#waitingForSpec.values()].filter(({ isAhead }) => isAhead);
-    return [...waiting, ...this.queue.items()].map(({ fence }) => fence);
+    const streamed = Array.from(this.#streamed.keys(), ({ item }) => item);
+    return [...waiting, ...streamed, ...this.queue.items()].map(({ fence }) => fence);
+  }
+
+  /**
+   * Returns whether it is unknown of some streamed claims whether they have begun. If so, it drops the
+   * claims that have not, and `changed` is called once that is known.
+   */
+  awaitsStreams(): boolean {
+    this.#isSessionWaiting = this.#streamed.size > 0;
+    if (this.#isSessionWaiting) this.forgetWaiting();
+    return this.#isSessionWaiting;
   }
 
   /** Returns the fences of the executions whose slots are idle while their results wait. */
@@ -305,6 +357,26 @@ export class Executions {
       (item) => !this.#specs.expects(item.run),
     );
     if (unknown.length > 0) this.#decline(unknown.map(claimOf), true);
+  }
+
+  /** Accepts the waiting claims whose runs the local replica has now. */
+  replicaAdvanced(): void {
+    if (this.#waitingForSpec.size === 0 || this.#isReplicaCheckDue) return;
+    this.#isReplicaCheckDue = true;
+    this.#init.context.defer(() => {
+      this.#isReplicaCheckDue = false;
+      this.#acceptReplicated();
+    });
+  }
+
+  #acceptReplicated(): void {
+    for (const [fence, item] of this.#waitingForSpec) {
+      const known = this.#init.hooks.specOf(item.run);
+      if (known === undefined || !hasCodeOf(item, known)) continue;
+      this.#waitingForSpec.delete(fence);
+      this.#startOrQueue(item, known.runId, known.spec);
+    }
+    this.queue.advance();
   }
 
   specCame({
@@ -325,6 +397,7 @@ export class Executions {
   /** Drops the claims that have not started. */
   forgetWaiting(): void {
     this.#waitingForSpec.clear();
+    this.#recallAllStreamed();
     this.queue.clear();
     this.queue.forgetStarts();
   }
@@ -400,6 +473,7 @@ export class Executions {
     this.forgetWaiting();
     this.#done.clear();
     this.#declined.clear();
+    this.#toDecline.length = 0;
     this.#cpuUsed = 0;
     this.#init.results.clear();
     this.#specs.clear();
@@ -420,6 +494,7 @@ export class Executions {
    */
   drain(now: boolean): void {
     this.stopping = true;
+    this.#recallAllStreamed();
     this.unpack([]);
     const claims = [...this.#waitingForSpec.values(), ...this.queue.clear()].map(claimOf);
     this.#waitingForSpec.clear();
@@ -461,6 +536,10 @@ export class Executions {
 
   /** Declines those of these claims that have not started, even if they have not arrived yet. */
   recall(claims: readonly RunningClaim[]): void {
+    for (const { fence } of claims) {
+      const running = this.#running.get(fence);
+      if (running !== undefined) this.#recallStreamed(running);
+    }
     const unstarted = claims.filter(({ fence }) => !this.#hasStarted(fence));
     for (const { fence } of unstarted) {
       this.#waitingForSpec.delete(fence);
@@ -492,7 +571,9 @@ export class Executions {
     const known = hasCodeOf(item, replicated) ? replicated : this.#cachedSpecOf(item);
     if (known === undefined) {
       this.#waitingForSpec.set(fence, item);
-      if (!this.#specs.expects(item.run)) this.#decline([claimOf(item)], true);
+      const awaitsReplica = item.isAhead === true && this.#init.hooks.member() !== '';
+      if (awaitsReplica) this.#replicaWait.wake();
+      else if (!this.#specs.expects(item.run)) this.#decline([claimOf(item)], true);
       return;
     }
     this.#startOrQueue(item, known.runId, known.spec);
@@ -519,10 +600,11 @@ export class Executions {
 
   #startOrQueue(item: Assigned, runId: RunId, spec: RunSpec): void {
     if (item.isAhead !== true || spec.modules[templateOf(item)] === undefined)
-      return this.#start(item, runId, spec);
+      return this.#start({ item, runId, spec });
     const files = filesOfClaim(item, spec);
-    const withdraw = this.#init.hooks.inputs.prefetch(executionOf(item, runId, spec), files);
-    this.queue.add({ item, runId, spec, at: this.#init.context.now(), withdraw });
+    const execution = executionOf(item, runId, spec);
+    const withdraw = this.#init.hooks.inputs.prefetch(execution, files);
+    this.queue.add({ item, runId, spec, execution, files, at: this.#init.context.now(), withdraw });
   }
 
   /** Whether a claim could start beside the running executions. */
@@ -541,8 +623,21 @@ export class Executions {
     return bytes;
   }
 
-  /** @param ended Called when the execution has ended. */
-  #start(item: Assigned, runId: RunId, spec: RunSpec, ended?: () => void): void {
+  /** Whether the node may work through its queue. See `ClaimQueueHooks.isOpen`. */
+  #isOpen(): boolean {
+    const { context, lease } = this.#init;
+    return lease.isValid && this.slotsOffered(context.now()) >= context.capabilities.slots;
+  }
+
+  /**
+   * @param ended Called when the execution has ended.
+   * @param described The claim's `executionOf`, if it is known.
+   */
+  #start(
+    { item, runId, spec }: KnownSpec & { readonly item: Assigned },
+    ended?: () => void,
+    described?: Execution,
+  ): void {
     const module = spec.modules[templateOf(item)];
     const cpu = module === undefined ? 1 : requiresOfClaim(module, item).cpu;
     const hasRoom =
@@ -564,9 +659,7 @@ export class Executions {
     }
     const mayBegin = (): boolean => !exclusive || this.#init.lease.mayBegin();
     if (exclusive && !this.#init.lease.mayAccept()) return this.#decline([claimOf(item)], false);
-    const allowed = module.secrets?.filter((name) => secretDenial(spec, name) === undefined);
-    const opened =
-      allowed && this.#secrets.open(allowed, item.secrets?.list, module.variableSecrets);
+    const opened = this.#openSecrets(item, spec);
     if (opened?.type === 'requeue') return this.#decline([claimOf(item)], false);
     const requires = requiresOfClaim(module, item);
     const gpus = this.gpus.take(
@@ -576,68 +669,27 @@ export class Executions {
     );
     if (gpus === undefined) return this.#decline([claimOf(item)], false);
     this.#reportGpus(gpus);
-    const copies = copiesWanted(spec, templateOf(item));
-    const isIntermediate = copies === 1 && !makesFinalArtifacts(spec, templateOf(item));
-    const running: Running = {
-      item,
-      cpu,
-      memory: item.memory ?? requires.memory,
-      gpus,
-      exclusive,
-      needsEngine: Object.hasOwn(requires.tools, ENGINE_TOOL),
-      graceMs: graceMsOf(module),
-      stoppedAt: Infinity,
-      copies,
-      copiesFailure: passesFailedFiles(spec, templateOf(item)),
-      origin: copies === 0 ? '' : `${module.name} in run ${runId}`,
-      readerNode: isIntermediate ? undefined : spec.readerNode,
-      publisherOf: module.publishes && runId,
-    };
+    const running = this.#register({ item, runId, spec }, gpus);
+    running.cpu = cpu;
+    running.memory = item.memory ?? requires.memory;
     this.#cpuUsed += cpu;
-    this.#running.set(item.fence, running);
+    if (running.isStreamable) this.#streams.begin(running, item.fence, running);
     if (exclusive) this.#init.startedExclusive();
-    this.#carried.note(item.run, runId, () => this.claims());
-    this.#init.context.init.probe?.started?.(
-      this.#init.context.self,
-      this.#init.sessionId(),
-      item.fence,
-    );
     const { isStillFirst } = item;
-    const described = executionOf(item, runId, spec);
-    const plain = isStillFirst === undefined ? described : { ...described, isStillFirst };
-    const execution = gpus.devices === undefined ? plain : { ...plain, gpus: gpus.devices };
-    const logEnd = this.#log.started(execution);
+    const execution = {
+      ...(described ?? executionOf(item, runId, spec)),
+      ...(isStillFirst && { isStillFirst }),
+    };
+    this.#began(running, execution);
     if (opened?.type === 'failed') {
-      logEnd(opened.outcome);
+      running.logEnd?.(opened.outcome);
       return this.#finished(running, opened.outcome);
     }
-    const { hooks, context } = this.#init;
-    const witness = new FullDiskWitness(context, hooks);
-    const given = {
-      ...execution,
-      ...(opened && { secrets: opened.secrets }),
-      onFullDisk: witness.onFullDisk,
-      whyDiskFull: witness.whyDiskFull,
-    };
+    const { given, done, exited } = this.#watch(running, execution, opened?.secrets, ended);
     this.#init.hooks.inputs.start(given, filesOfClaim(item, spec), {
       mayBegin,
-      done: (reported) => {
-        const outcome = witness.judge(reported, module.effectful);
-        ended?.();
-        logEnd(outcome);
-        if (item.item !== null) hooks.space?.ended(given, outcome, witness.usedBytes);
-        this.#gpuWatch.judge(outcome, gpus, module.effectful, (judged) => {
-          this.#finished(running, namingGpus(judged, gpus));
-          this.queue.advance();
-        });
-      },
-      exited: (waiting) => {
-        witness.exited();
-        hooks.space?.exited(item.fence);
-        // The slot could otherwise start a module that this failure is about to cancel.
-        if (waiting === 'failure' && failsFast(module)) return;
-        this.#exited(running, waiting !== undefined);
-      },
+      done,
+      exited,
       kept: (files) =>
         void (
           this.#running.get(item.fence) === running &&
@@ -651,13 +703,198 @@ export class Executions {
     });
   }
 
+  /** Adds a queued claim to a stream. Returns false if it has to wait for a slot of its own. */
+  #stream(claim: QueuedClaim): boolean {
+    const { item, spec, execution, files, withdraw } = claim;
+    const module = spec.modules[templateOf(item)]!;
+    if (!isStreamable(module) || this.#foreign.has(item.fence)) return false;
+    const { inputs } = this.#init.hooks;
+    const stream = this.#streams.find(requiresOfClaim(module, item));
+    if (stream === undefined || !this.#isOpen() || !inputs.isReady(execution, files)) return false;
+    const opened = this.#openSecrets(item, spec);
+    if (opened !== undefined && opened.type !== 'opened') return false;
+    const gpus = this.gpus.take({ action: module.action, requires: requiresOfClaim(module, item) });
+    if (gpus === undefined) return false;
+    const running = this.#register(claim, gpus);
+    this.#streams.join(stream, running);
+    this.#streamed.set(running, 'keep');
+    const { given, done, exited } = this.#watch(running, execution, opened?.secrets, withdraw);
+    inputs.stream(stream.port!, given, {
+      begun: () => {
+        if (this.#running.get(item.fence) === running) this.queue.started(running.item);
+        this.#began(running, execution);
+        this.#settled(running);
+      },
+      returned: () => this.#returned(running, claim),
+      done,
+      exited,
+    });
+    return true;
+  }
+
+  #openSecrets(item: Assigned, spec: RunSpec): ClaimSecrets | undefined {
+    const module = spec.modules[templateOf(item)]!;
+    const allowed = module.secrets?.filter((name) => secretDenial(spec, name) === undefined);
+    return allowed && this.#secrets.open(allowed, item.secrets?.list, module.variableSecrets);
+  }
+
+  /** Records an execution that holds no slot yet. */
+  #register(
+    { item, runId, spec }: KnownSpec & { readonly item: Assigned },
+    gpus: GpuGrant,
+  ): Running {
+    const module = spec.modules[templateOf(item)]!;
+    const copies = copiesWanted(spec, templateOf(item));
+    const isIntermediate = copies === 1 && !makesFinalArtifacts(spec, templateOf(item));
+    const running: Running = {
+      item,
+      module,
+      cpu: 0,
+      memory: 0,
+      gpus,
+      exclusive: isExclusive(module),
+      isStreamable: isStreamable(module),
+      needsEngine: Object.hasOwn(requiresOfClaim(module, item).tools, ENGINE_TOOL),
+      graceMs: graceMsOf(module),
+      stoppedAt: Infinity,
+      copies,
+      copiesFailure: passesFailedFiles(spec, templateOf(item)),
+      origin: copies === 0 ? '' : `${module.name} in run ${runId}`,
+      readerNode: isIntermediate ? undefined : spec.readerNode,
+      publisherOf: module.publishes && runId,
+      logEnd: undefined,
+    };
+    this.#running.set(item.fence, running);
+    this.#carried.note(item.run, runId, () => this.claims());
+    return running;
+  }
+
+  #began(running: Running, execution: Execution): void {
+    const { context, sessionId } = this.#init;
+    context.init.probe?.started?.(context.self, sessionId(), running.item.fence);
+    running.logEnd = this.#log.started(execution);
+  }
+
+  /**
+   * Returns what the executor is given, and the callbacks for the execution's end.
+   * @param ended Called when the execution has ended.
+   */
+  #watch(
+    running: Running,
+    execution: Execution,
+    secrets: Execution['secrets'],
+    ended: (() => void) | undefined,
+  ): { readonly given: Execution } & Pick<ExecutionCallbacks, 'done' | 'exited'> {
+    const { hooks, context } = this.#init;
+    const { item, module, gpus } = running;
+    const witness = new FullDiskWitness(context, hooks);
+    const given = {
+      ...execution,
+      ...(gpus.devices && { gpus: gpus.devices }),
+      ...(secrets && { secrets }),
+      onFullDisk: witness.onFullDisk,
+      whyDiskFull: witness.whyDiskFull,
+    };
+    return {
+      given,
+      done: (reported) => {
+        const outcome = witness.judge(reported, module.effectful);
+        ended?.();
+        running.logEnd?.(outcome);
+        if (item.item !== null) hooks.space?.ended(given, outcome, witness.usedBytes);
+        this.#gpuWatch.judge(outcome, gpus, module.effectful, (judged) => {
+          this.#finished(running, namingGpus(judged, gpus));
+          this.#settled(running);
+          this.queue.advance();
+        });
+      },
+      exited: (waiting) => {
+        witness.exited();
+        hooks.space?.exited(item.fence);
+        if (waiting === 'failure') this.#streams.close(running);
+        // The slot could otherwise start a module that this failure is about to cancel.
+        if (waiting === 'failure' && failsFast(module)) return;
+        this.#exited(running, waiting !== undefined);
+      },
+    };
+  }
+
+  /** Handles a claim that its stream has returned: it is queued again, or declined. */
+  #returned(running: Running, claim: QueuedClaim): void {
+    const { fence } = running.item;
+    const isKept = this.#streamed.get(running) === 'keep';
+    const isForeign = this.#foreign.get(fence) === running;
+    this.#streams.close(running);
+    this.#beingStopped.delete(running);
+    this.#releaseSlot(running);
+    (isForeign ? this.#foreign : this.#running).delete(fence);
+    if (isKept) this.queue.add(claim);
+    else claim.withdraw();
+    if (isForeign) this.#carried.delete(fence);
+    else if (!isKept) this.#declineSoon(claimOf(running.item));
+    this.#settled(running);
+    this.#advanceSoon();
+  }
+
+  /** Notes that a streamed claim has begun, ended or been returned. */
+  #settled(running: Running): void {
+    const wasRecalled = this.#streamed.get(running) === 'decline';
+    if (!this.#streamed.delete(running)) return;
+    // The leader waits to hear of each recalled claim.
+    if (wasRecalled) this.#advanceSoon();
+    if (this.#streamed.size > 0 || !this.#isSessionWaiting) return;
+    this.#isSessionWaiting = false;
+    this.#init.context.defer(this.#init.changed);
+  }
+
+  /** Has a streamed claim declined, unless it turns out to have begun. Ignores other executions. */
+  #recallStreamed(running: Running): void {
+    if (!this.#streamed.has(running) || mutant(this.#init.context.init, 'streamed-claim-kept'))
+      return;
+    this.#streamed.set(running, 'decline');
+    this.#streams.close(running);
+  }
+
+  #recallAllStreamed(): void {
+    for (const running of this.#streamed.keys()) this.#streamed.set(running, 'decline');
+    this.#streams.closeAll();
+  }
+
+  #declineSoon(claim: RunningClaim): void {
+    this.#declined.add(claim.fence);
+    this.#toDecline.push(claim);
+  }
+
+  /** Answers the leader and continues the queue, once all the calls of a stream have been returned. */
+  #advanceSoon(): void {
+    if (this.#isAdvanceDue) return;
+    this.#isAdvanceDue = true;
+    this.#init.context.defer(() => {
+      this.#isAdvanceDue = false;
+      if (this.#toDecline.length > 0) this.#decline(this.#toDecline.splice(0), false);
+      this.#init.results.flush();
+      this.queue.report([]);
+      this.queue.advance();
+    });
+  }
+
+  /** Frees an execution's slot, or passes it on within its stream. Returns whether it is free. */
+  #releaseSlot(running: Running): boolean {
+    const heir = this.#streams.leave(running);
+    if (heir !== undefined) {
+      heir.cpu += running.cpu;
+      heir.memory += running.memory;
+    } else if (this.#running.get(running.item.fence) === running) this.#cpuUsed -= running.cpu;
+    running.cpu = 0;
+    running.memory = 0;
+    return heir === undefined;
+  }
+
   /** Lets another claim have the slot of an execution whose result is not ready yet. */
   #exited(running: Running, isWaiting: boolean): void {
     if (this.#running.get(running.item.fence) !== running) return;
-    this.#cpuUsed -= running.cpu;
-    running.cpu = 0;
-    running.memory = 0;
-    if (isWaiting && this.queue.isEmpty) this.#reportIdleSlot(running);
+    const isFree = this.#releaseSlot(running);
+    if (isFree && isWaiting && this.queue.isEmpty) this.#reportIdleSlot(running);
     this.queue.advance();
   }
 
@@ -685,6 +922,9 @@ export class Executions {
   #finished(running: Running, outcome: Outcome): void {
     this.#beingStopped.delete(running);
     this.#freeGpus(running);
+    if (running.isStreamable) this.#streams.measure(outcome);
+    if (!outcome.ok) this.#streams.close(running);
+    this.#releaseSlot(running);
     const {
       item,
       item: { fence },
@@ -710,9 +950,7 @@ export class Executions {
     if (this.#running.get(fence) !== running || this.#init.context.stopped) return;
     this.#running.delete(fence);
     this.#init.results.ended(fence);
-    this.#cpuUsed -= running.cpu;
-    // A failure may end the run, or mean that this node fails everything. The leader decides.
-    if (!outcome.ok) this.queue.returnAll();
+    if (this.#failures.returnsQueue(outcome, running.module, item.attempt)) this.queue.returnAll();
     if (stopsLong(running, this.#init.context.now())) this.#init.changed();
     if (outcome.error?.code === 'SUPERVISOR_LOST') {
       if (!this.stopping) return this.#lost(fence, outcome.error.message);
@@ -742,7 +980,7 @@ export class Executions {
       return;
     }
     // A result may wait for others only while the queue has more work than has been done meanwhile.
-    const groupMax = item.isAhead === true ? this.queue.size : 1;
+    const groupMax = item.isAhead === true ? this.queue.size + this.#streamed.size : 1;
     const { origin, readerNode } = running;
     const isCopied = outcome.ok || (running.copiesFailure && outcome.files !== undefined);
     const copies = isCopied ? running.copies : 0;
@@ -823,6 +1061,7 @@ export class Executions {
         if (mutant(this.#init.context.init, 'gpus-freed-at-stop')) this.#freeGpus(running);
         running.stoppedAt = Math.min(running.stoppedAt, this.#init.context.now());
         this.#beingStopped.add(running);
+        this.#recallStreamed(running);
         this.#init.hooks.inputs.cancel(
           fence,
           'grace',
@@ -852,10 +1091,6 @@ function namingGpus(outcome: Outcome, { devices = [] }: GpuGrant): Outcome {
   if (devices.length === 0) return outcome;
   const remark = [outcome.remark ?? [], `ran on ${gpuListText(devices)}`].flat().join('; ');
   return { ...outcome, remark };
-}
-
-function failsFast({ foreach, together }: ModuleSpec): boolean {
-  return foreach?.failFast === true || together !== undefined;
 }
 
 function stopsLong({ stoppedAt }: Running, now: number): boolean {

@@ -11,7 +11,13 @@ import type { FilesRef, Outcome } from '../../core/cell/spec/types.ts';
 import type { Fence } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import type { ErrorCode } from '../../errors.ts';
-import type { Execution, Executor, WaitingResult } from '../../ports/executor.ts';
+import type {
+  CallStream,
+  Execution,
+  Executor,
+  StreamedCallbacks,
+  WaitingResult,
+} from '../../ports/executor.ts';
 import type { Timer } from '../../ports/clock.ts';
 import type { NodeContext } from '../context.ts';
 import type { Blobs } from '../blobs/blobs.ts';
@@ -113,10 +119,8 @@ export class InputGate {
                 done,
               ),
     };
-    const code = mutant(this.#context.init, 'code-not-awaited') ? [] : codeBlobsOf(execution);
-    const claim: Claim = { execution, given, refs: refsOf(given), code };
-    if (!this.#steps.some((step) => step.applies(claim, this.#tools)))
-      return this.#execute(execution, callbacks, 0);
+    const claim = this.#claimOf(execution, given);
+    if (!this.#needsSteps(claim)) return this.#execute(execution, callbacks, 0);
     const pending: Pending = {
       claim,
       callbacks,
@@ -133,6 +137,33 @@ export class InputGate {
     if (timeoutMs > 0)
       pending.timeout = this.#context.after(timeoutMs, () => this.#timeOut(pending));
     run(this.#runSteps(pending), { wanted: () => this.#isPending(pending) });
+  }
+
+  /** Whether an execution needs nothing from the gate before its start or after its end. */
+  isReady(execution: Execution, given: ClaimFiles): boolean {
+    return given.listed.length === 0 && !this.#needsSteps(this.#claimOf(execution, given));
+  }
+
+  /** Adds an execution to a stream. It must be `isReady`. */
+  stream(stream: CallStream, execution: Execution, callbacks: StreamedCallbacks): void {
+    const done = (outcome: Outcome): void => callbacks.done(this.#received(outcome, execution));
+    stream.add(execution, { ...callbacks, done });
+  }
+
+  #claimOf(execution: Execution, given: ClaimFiles): Claim {
+    const code = mutant(this.#context.init, 'code-not-awaited') ? [] : codeBlobsOf(execution);
+    return { execution, given, refs: refsOf(given), code };
+  }
+
+  #needsSteps(claim: Claim): boolean {
+    return this.#steps.some((step) => step.applies(claim, this.#tools));
+  }
+
+  #received(outcome: Outcome, execution: Execution): Outcome {
+    // The executor reports a code blob that it cannot copy as NODE_EXHAUSTED.
+    const code = outcome.error?.code;
+    if (code === 'INPUT_MISSING' || code === 'NODE_EXHAUSTED') this.#tools.recent.distrust();
+    return namingItem(outcome, execution);
   }
 
   /**
@@ -250,10 +281,7 @@ export class InputGate {
         // The time between this call and the start of the module. It is capped at the elapsed
         // monotonic time, because the wall clock may have been changed.
         const idleMs = Math.min(outcome.startedAt - wall, clock.now() - now);
-        // The executor reports a code blob that it cannot copy as NODE_EXHAUSTED.
-        const code = outcome.error?.code;
-        if (code === 'INPUT_MISSING' || code === 'NODE_EXHAUSTED') this.#tools.recent.distrust();
-        const named = namingItem(outcome, execution);
+        const named = this.#received(outcome, execution);
         done({ ...named, ...beginningOf(filesMs, filesMs + Math.max(0, idleMs)) });
       },
       kept,

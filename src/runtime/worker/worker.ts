@@ -48,7 +48,7 @@ export interface WorkerHooks
     ExecutionsHooks,
     LeaseHooks,
     Pick<VoterPollHooks, 'members'> {
-  readonly inputs: Pick<InputGate, 'start' | 'prefetch' | 'cancel' | 'fenced' | 'fetching'>;
+  readonly inputs: ExecutionsHooks['inputs'] & Pick<InputGate, 'fenced' | 'fetching'>;
   receiveBytesPerSecond(): number;
   link?(): LinkReport | undefined;
   /** Returns how many blobs this node has evicted, deleted or found corrupt since it started. */
@@ -63,11 +63,6 @@ export interface WorkerHooks
   hinted(hint: LeaderHint): void;
   /** Called with the leader's reply to a keepalive. */
   answered(answer: Extract<WorkMessage, { type: 'keepaliveReply' }>): void;
-  /**
-   * Returns the member ID for the session: '' if the node stores no log, or undefined if that is
-   * not decided yet.
-   */
-  member(): MemberId | '' | undefined;
   /**
    * Translates the claims from this node's previous cell to the current cell's run numbers. `done`
    * receives the claims that may continue.
@@ -306,6 +301,11 @@ export class Worker {
     this.results.resend();
   }
 
+  /** Called when the local replica has applied entries. */
+  replicaAdvanced(): void {
+    this.#executions.replicaAdvanced();
+  }
+
   /** Reports a change in this node's capacity to the leader. */
   offer(): void {
     if (this.#session.state === 'open') this.#keepalive();
@@ -483,6 +483,8 @@ export class Worker {
       this.#leader === '' ||
       (this.#executions.stopping && !this.isHandingOver) ||
       member === undefined ||
+      // The request must say which claims have started.
+      this.#executions.awaitsStreams() ||
       this.#isUnpacking()
     )
       return;

@@ -23,9 +23,9 @@ class Batch extends PlannedCell {
   readonly session;
   readonly run;
 
-  constructor(durationMs = 200, sketch: ModuleSketch = {}, slots = 2) {
+  constructor(durationMs = 200, sketch: ModuleSketch = {}, slots = 2, level = LEVEL) {
     super();
-    this.apply({ type: 'level', level: LEVEL });
+    this.apply({ type: 'level', level });
     this.session = this.open('a', { capabilities: { slots } });
     this.run = this.submit([module('each', [], { ...shortList(60), ...sketch })]);
     const [first] = this.claimAll();
@@ -70,12 +70,17 @@ function filled(...given: ConstructorParameters<typeof Batch>): Batch {
   return cell;
 }
 
-test('a queue holds 400 ms of work per slot, between 1 and 16 modules, and no long ones', () => {
+test('a queue holds 400 ms of work per slot, between 1 and 128 modules, and no long ones', () => {
   assert.deepEqual(
-    [0, 40, 200, 300, 5000, 5001].map((ms) => filled(ms).queued.length),
-    [32, 20, 4, 4, 2, 0],
+    [0, 40, 200, 300, 5000, 5001].map((ms) => filled(ms, shortList(300)).queued.length),
+    [256, 20, 4, 4, 2, 0],
   );
   assert.equal(filled(200, { durationMs: 60_000 }).queued.length, 0);
+});
+
+test('at level 10, a queue holds 16 modules per slot', () => {
+  const cell = filled(0, {}, 2, 10);
+  assert.deepEqual([cell.queued.length, cell.fenceAhead(50)], [32, 0]);
 });
 
 test('a queue is sized for the modules that the memory of the node lets run at once', () => {
@@ -251,6 +256,16 @@ test('an idle node takes over the newest queued claims, as many as it can start'
   );
 });
 
+test('an idle node takes half of a queue of quick modules, if that is long or overdue', () => {
+  const recalledFrom = (durationMs: number, afterMs: number): number => {
+    const cell = filled(durationMs, shortList(43));
+    cell.open('b', { capabilities: { slots: 2 } });
+    cell.now += afterMs;
+    return cell.ahead().length;
+  };
+  assert.deepEqual([recalledFrom(1, 1), recalledFrom(1, 400), recalledFrom(20, 1)], [0, 21, 21]);
+});
+
 function shortList(length: number): ModuleSketch {
   const values = Array.from({ length }, (_, at) => at);
   return { foreach: { source: { type: 'list', values }, failFast: false, parallelMax: 0 } };
@@ -326,7 +341,7 @@ test('a backlog of short runs is claimed ahead, and an unmeasured one among them
   let [queuedMax, ended] = [0, 0];
   while (cell.module(runs[100]!, 0).phase === 'ready') {
     const [oldest] = claims.values();
-    if (oldest !== undefined) cell.result(oldest.run.number, 0, oldest.fence, succeeded({}, 1));
+    if (oldest !== undefined) cell.result(oldest.run.number, 0, oldest.fence, succeeded({}, 25));
     cell.claimAll();
     cell.release(cell.ahead(), 'declined');
     queuedMax = Math.max(queuedMax, [...claims.values()].filter(isQueued).length);

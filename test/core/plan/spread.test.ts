@@ -125,7 +125,7 @@ test('items keep their order under the max-parallel of their module or run', () 
 test('an item whose queued claim was lost is not claimed ahead by its keeper', () => {
   const bed = new Bed();
   for (const { index, fence } of bed.fill('c'))
-    bed.result(bed.run.number, index, fence, succeeded({}, 10));
+    bed.result(bed.run.number, index, fence, succeeded({}, 25));
   bed.fill('c');
   assert.deepEqual(bed.queueOn('c'), []);
   const session = bed.state.sessionOfNode.get(nodeId('c'))!;

@@ -9,12 +9,18 @@ import {
   type CellId,
   type Cid,
   type Fence,
+  type MemberId,
   type NodeId,
   type RunId,
 } from '../../../src/core/lib/ids.ts';
 import type { FilesRef, Outcome, RunSpec } from '../../../src/core/cell/spec/types.ts';
 import { ENGINE_TOOL } from '../../../src/core/cell/spec/builtin-tools.ts';
-import type { Execution, Executor } from '../../../src/ports/executor.ts';
+import type {
+  CallStream,
+  Execution,
+  Executor,
+  StreamedCallbacks,
+} from '../../../src/ports/executor.ts';
 import type { WantedTool } from '../../../src/core/lib/wanted-tool.ts';
 import type { ToolFinder } from '../../../src/ports/tools.ts';
 import type { AssignItem, LeaderHint, WorkMessage } from '../../../src/protocol/messages.ts';
@@ -27,6 +33,7 @@ import type { CopyRequest } from '../../../src/runtime/blobs/copy-requests.ts';
 import type { ClaimImages } from '../../../src/runtime/pins/claim-images.ts';
 import { InputGate } from '../../../src/runtime/worker/input-gate.ts';
 import { Backoff } from '../../../src/runtime/worker/backoff.ts';
+import { FailureRule } from '../../../src/runtime/worker/failure-rule.ts';
 import { Worker } from '../../../src/runtime/worker/worker.ts';
 import { cellName, failed, module, spec, succeeded } from '../../core/cell/support/cells.ts';
 import { OutputReaders } from '../../../src/runtime/blobs/output-readers.ts';
@@ -59,6 +66,16 @@ class FakeExecutor implements Executor {
   ): void {
     assert.ok(!this.started.has(execution.fence), 'a fence is executed once');
     this.started.set(execution.fence, { execution, done, exited });
+  }
+
+  readonly streamed = new Map<Fence, StreamedCallbacks>();
+  closedStreams = 0;
+
+  openStream(): CallStream {
+    return {
+      add: ({ fence }, callbacks) => void this.streamed.set(fence, callbacks),
+      close: () => void this.closedStreams++,
+    };
   }
 
   cancel(fence: Fence, mode: string, code: string): void {
@@ -114,6 +131,7 @@ class Fixture {
   readonly worker: Worker;
 
   hasRoom = true;
+  member: MemberId | '' = '';
   /** The cell that assigns the claims. */
   cell: CellId = cellName;
 
@@ -138,7 +156,7 @@ class Fixture {
       specOf: () => (this.known ? { runId, spec: this.spec } : undefined),
       hinted: () => undefined,
       answered: () => undefined,
-      member: () => '',
+      member: () => this.member,
       members: () => [],
       soleVoterMs: () => 0,
       checkSuspended: () => undefined,
@@ -835,9 +853,9 @@ test('a recall returns the claims that have not started, even one that is still 
   assert.deepEqual([fixture.started, fixture.executor.cancelled], [[1, 2, 4], []]);
 });
 
-test('a worker returns its queue after a failure, without disk space, or without a lease', () => {
+test('a worker returns its queue after a failure of the node, without disk space, or without a lease', () => {
   const causes: ((fixture: Fixture) => Outcome)[] = [
-    () => failed(),
+    () => ({ ...failed(), error: { code: 'MODULE_SPAWN', message: '' } }),
     (fixture) => ((fixture.hasRoom = false), succeeded()),
     ({ fake }) => (fake.pass(fake.context.timing.selfFenceMs + 1), succeeded()),
   ];
@@ -846,6 +864,98 @@ test('a worker returns its queue after a failure, without disk space, or without
     end(fixture, 1, cause(fixture));
     assert.deepEqual([fixture.started, declinedBy(fixture)], [[1], [2, 3, 4]]);
   }
+});
+
+test('a worker keeps its queue after a failure, unless failures repeat', () => {
+  const fixture = withQueue();
+  for (const fence of [1, 2]) end(fixture, fence, failed());
+  assert.deepEqual([fixture.started, declinedBy(fixture)], [[1, 2, 3], []]);
+  end(fixture, 3, failed());
+  assert.deepEqual([fixture.started, declinedBy(fixture)], [[1, 2, 3], [4]]);
+});
+
+test('a failure of a fail-fast module returns the queue only if no retry follows', () => {
+  const retry = { attempts: 2, backoffMs: 0, factor: 1, jitter: false, capMs: 0 };
+  const failsFast = module('item', [], { together: ['all'], retry });
+  const returns = (attempt: number, more = {}): boolean =>
+    new FailureRule().returnsQueue({ ...failed(), ...more }, failsFast, attempt);
+  assert.deepEqual([returns(1), returns(2), returns(1, { isFinal: true })], [false, true, true]);
+});
+
+/** Returns a fixture whose slots are held by a stream: call 3 runs, 4 and 5 follow, and 6 is queued. */
+function withStream(): Fixture {
+  const fixture = new Fixture();
+  const action = { type: 'bundle', bundle: 'code', export: 'f', sourceName: 'f.ts' } as const;
+  const requires = { cpu: fixture.fake.context.capabilities.slots };
+  fixture.spec = spec([module('call', [], { action, requires })]);
+  fixture.open();
+  for (const fence of [1, 2]) {
+    fixture.assign(fence, 0);
+    end(fixture, fence, { ...succeeded(), durationMs: 1 });
+  }
+  for (const fence of [3, 4, 5, 6]) fixture.assign(fence, 0, 7, [], fence > 3);
+  assert.deepEqual([...fixture.executor.streamed.keys()], [4, 5]);
+  return fixture;
+}
+
+function report(fixture: Fixture, fence: Fence, event: 'begun' | 'returned'): void {
+  fixture.fake.process.run(() => fixture.executor.streamed.get(fence)![event]());
+}
+
+test('a stream holds one slot, and its calls count as queued until they begin', () => {
+  const fixture = withStream();
+  end(fixture, 3, { ...succeeded(), durationMs: 1000 });
+  report(fixture, 4, 'begun');
+  fixture.fake.pass(fixture.fake.context.timing.keepaliveMs);
+  assert.deepEqual(fixture.take('keepalive').at(-1)!.queued, [5, 6]);
+  assert.deepEqual(fixture.started, [1, 2, 3]);
+  assert.equal(fixture.worker.slotsUsed, fixture.fake.context.capabilities.slots);
+});
+
+test('the calls that a stream returns regain their places in the queue', () => {
+  const fixture = withStream();
+  for (const fence of [4, 5]) report(fixture, fence, 'returned');
+  for (const fence of [3, 4]) end(fixture, fence, { ...succeeded(), durationMs: 1000 });
+  assert.deepEqual([fixture.started, declinedBy(fixture)], [[1, 2, 3, 4, 5], []]);
+});
+
+test('a recalled call is declined only once its stream has returned it', () => {
+  const fixture = withStream();
+  const claims = [4, 5].map((fence) => ({ run: RUN, module: 0, fence }));
+  fixture.receive({ type: 'recall', cell: cellName, claims });
+  assert.deepEqual([declinedBy(fixture), fixture.executor.closedStreams], [[], 1]);
+  report(fixture, 4, 'begun');
+  report(fixture, 5, 'returned');
+  assert.deepEqual(declinedBy(fixture), [5]);
+});
+
+test('a new session waits until it is known which streamed calls have begun', () => {
+  const fixture = withStream();
+  fixture.ack({ known: false });
+  assert.deepEqual(fixture.take('sessionOpen'), []);
+  report(fixture, 4, 'begun');
+  report(fixture, 5, 'returned');
+  const listed = fixture.take('sessionOpen').flatMap(({ running }) => running);
+  assert.deepEqual(listed.map(({ fence }) => fence).toSorted(), [1, 2, 3, 4]);
+});
+
+test('a member waits briefly for its replica before it asks for the run of a queued claim', () => {
+  const fixture = new Fixture();
+  fixture.member = 'member' as MemberId;
+  fixture.open();
+  fixture.ack();
+  fixture.known = false;
+  fixture.assign(1, 0, 7, [], true);
+  assert.deepEqual(declinedBy(fixture), []);
+  fixture.fake.pass(100);
+  assert.deepEqual(
+    fixture.take('decline').map(({ needSpec }) => needSpec),
+    [true],
+  );
+  fixture.known = true;
+  fixture.fake.process.run(() => fixture.worker.replicaAdvanced());
+  fixture.fake.pass();
+  assert.deepEqual(fixture.started, [1]);
 });
 
 test('a worker drops its queue when it opens a session, and lists only what has started', () => {

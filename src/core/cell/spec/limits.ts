@@ -56,7 +56,9 @@ export const DECLINED_WAIT_MS = 250;
  */
 export const EXHAUSTED_MAX = 4;
 /** Number of short modules that can wait in a node's queue, for each of its slots. */
-export const QUEUED_PER_SLOT_MAX = 16;
+export const QUEUED_PER_SLOT_MAX = 128;
+/** The same at protocol level 10. */
+export const LEGACY_QUEUED_PER_SLOT_MAX = 16;
 /** Number of earlier executions per module whose logs are kept. @limit results */
 export const EARLIER_EXECUTIONS_MAX = 8;
 /** The number of earlier executions per module whose start and end times are kept. */

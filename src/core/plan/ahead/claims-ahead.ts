@@ -13,10 +13,13 @@ import { Heap } from '../../lib/collections/heap.ts';
 import type { NodeId, SessionId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import {
+  AHEAD_MS,
   AHEAD_QUEUES_MAX,
   HOLDER_RECHECK_MS,
   QUEUE_REST_MS,
+  QUICK_MODULE_MS_MAX,
   RECALL_CHECKS_PER_MS,
+  TAKEOVER_WORK_MS_MIN,
 } from '../limits.ts';
 import { hasCapacity, type NodeCapacity } from '../placement.ts';
 import type { Placer } from '../placer.ts';
@@ -64,14 +67,16 @@ export class ClaimsAhead {
   readonly proposedRuns = new ProposedRuns();
   private readonly init: ClaimsAheadInit;
   private readonly short = new ShortModules();
-  /** The modules that are queued on a node, oldest claim first. It may have stale entries. */
-  private readonly queued = new Set<ModuleRecord>();
+  /** When each queued module was claimed, oldest first. It may have stale entries. */
+  private readonly queued = new Map<ModuleRecord, number>();
   /** The time until which each node that has returned a claim gets no claims ahead. */
   private readonly restsUntil = new Map<NodeId, number>();
   private checkAt = 0;
   private isCheckOwed = false;
   /** When to offer large items again. No event says that a link or a slot is nearly free. */
   private offerAt = Infinity;
+  /** When the first quick module that an idle node has not taken over becomes overdue. */
+  private overdueAt = Infinity;
 
   constructor(init: ClaimsAheadInit) {
     this.init = init;
@@ -85,21 +90,23 @@ export class ClaimsAhead {
     this.checkAt = 0;
     this.isCheckOwed = false;
     this.offerAt = Infinity;
+    this.overdueAt = Infinity;
   }
 
   rebuild(state: CellState): void {
     for (const { claims } of state.sessions.values())
-      for (const module of claims.values()) if (isQueued(module)) this.queued.add(module);
+      for (const module of claims.values())
+        if (isQueued(module)) this.queued.set(module, state.now);
   }
 
   /** The time at which a postponed check for recalls or offer of large items is due. */
   get nextAt(): number {
-    return Math.min(this.offerAt, this.isCheckOwed ? this.checkAt : Infinity);
+    return Math.min(this.offerAt, this.overdueAt, this.isCheckOwed ? this.checkAt : Infinity);
   }
 
   onModule(state: CellState, module: ModuleRecord): void {
     if (module.phase === 'claimed') this.short.claimed(module);
-    if (isQueued(module)) return void this.queued.add(module);
+    if (isQueued(module)) return void this.queued.set(module, state.now);
     const wasQueued = this.queued.delete(module);
     // One slow node must not cost the others their queues.
     const isOnSlowNode =
@@ -119,6 +126,8 @@ export class ClaimsAhead {
     this.offerAt = offersAgain ? now + HOLDER_RECHECK_MS : Infinity;
     const checks = this.queued.size > 0 && now >= this.checkAt;
     this.isCheckOwed = this.queued.size > 0 && !checks;
+    // A check, now or when it is owed, finds that time again.
+    this.overdueAt = Infinity;
     if (!adds && !checks) return [];
     const context = call.context();
     const queues = new NodeQueues({ state, now, short: this.short, isEnding });
@@ -227,7 +236,7 @@ export class ClaimsAhead {
 
   private recalls(context: PlanContext, queues: NodeQueues): ModuleRecord[] {
     const { state, capacities } = context;
-    for (const module of this.queued)
+    for (const module of this.queued.keys())
       if (
         !isQueued(module) ||
         state.sessions.get(module.session)?.claims.has(module.fence) !== true
@@ -243,7 +252,7 @@ export class ClaimsAhead {
     );
     const takers: Takers = { idle, exhausted: new Set(), settled: new Set() };
     const recalls: ModuleRecord[] = [];
-    for (const module of [...this.queued].toReversed()) {
+    for (const module of [...this.queued.keys()].toReversed()) {
       const capacity = copies.get(module.session);
       const isRecalled =
         capacity === undefined ||
@@ -286,13 +295,17 @@ export class ClaimsAhead {
     const { requirement } = module;
     const waits = capacity.milliCpu < 0 || (requirement.memory > 0 && capacity.memory < 0);
     if (!waits || mutant(context.state.hooks, 'queue-not-taken-over')) return false;
+    if (idle.length === 0) return false;
+    const durationMs = this.short.durationMs(context.state, module) ?? Infinity;
+    const isQuick = durationMs <= QUICK_MODULE_MS_MAX;
+    if (isQuick && this.startsSoon(context, capacity, module, durationMs)) return false;
     const key = `${module.run.spec.name}\n${requirement.key}`;
     if (exhausted.has(key)) return false;
     const place = `${module.run.number} ${module.session}`;
     if (settled.has(place)) return false;
     const able = idle.filter(
       (other) =>
-        hasCapacity(other, requirement) &&
+        (hasCapacity(other, requirement) || (isQuick && staysEmptier(other, capacity, module))) &&
         sessionFits(other.record, requirement) &&
         !avoids(context, other, module),
     );
@@ -307,6 +320,20 @@ export class ClaimsAhead {
     }
     reserve(taker, module);
     reserve(capacity, module, -1);
+    return true;
+  }
+
+  /** Whether a quick module should start on its node before another node could take it over. */
+  private startsSoon(
+    { now }: PlanContext,
+    { milliCpu, totalMilliCpu }: NodeCapacity,
+    module: ModuleRecord,
+    durationMs: number,
+  ): boolean {
+    const overdueAt = this.queued.get(module)! + AHEAD_MS;
+    const workMs = (-milliCpu / totalMilliCpu) * durationMs;
+    if (now >= overdueAt || workMs >= TAKEOVER_WORK_MS_MIN) return false;
+    this.overdueAt = Math.min(this.overdueAt, overdueAt);
     return true;
   }
 }
@@ -329,6 +356,13 @@ function leadingUsers({ requirement, users }: Bucket): Waiter[] {
 function isEmptier(a: NodeCapacity, b: NodeCapacity): boolean {
   const difference = a.milliCpu * b.totalMilliCpu - b.milliCpu * a.totalMilliCpu;
   return difference === 0 ? a.record.id < b.record.id : difference > 0;
+}
+
+/** Whether a node's queue would still be the shorter one after it has taken a module from another. */
+function staysEmptier(taker: NodeCapacity, giver: NodeCapacity, module: ModuleRecord): boolean {
+  const { milliCpu } = module.requirement;
+  const [taken, given] = [taker.milliCpu - milliCpu, giver.milliCpu + milliCpu];
+  return taker.hasQueue && taken * giver.totalMilliCpu >= given * taker.totalMilliCpu;
 }
 
 function reserve(capacity: NodeCapacity, { requirement }: ModuleRecord, by: 1 | -1 = 1): void {

@@ -3,9 +3,8 @@
  * waiting modules it must yield to.
  */
 import type { Requirement } from '../../cell/spec/matching.ts';
-import { QUEUED_PER_SLOT_MAX } from '../../cell/spec/limits.ts';
 import { isQueued } from '../../cell/state/scheduling/queued-ahead.ts';
-import { sessionFits } from '../../cell/state/scheduling/node-capacity.ts';
+import { queuedPerSlotMax, sessionFits } from '../../cell/state/scheduling/node-capacity.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../cell/state/state.ts';
 import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import { mutant } from '../../lib/mutants.ts';
@@ -58,7 +57,8 @@ export class NodeQueues {
   /** Whether the node's queue has space for one more module of this size and duration. */
   hasSpace(capacity: NodeCapacity, requirement: Requirement, durationMs: number): boolean {
     const { milliCpu } = requirement;
-    const depth = Math.min(QUEUED_PER_SLOT_MAX, Math.ceil(AHEAD_MS / Math.max(1, durationMs)));
+    const depthMax = queuedPerSlotMax(this.init.state);
+    const depth = Math.min(depthMax, Math.ceil(AHEAD_MS / Math.max(1, durationMs)));
     const excess = milliCpu - capacity.milliCpu;
     // These bounds spare the scan of the node's claims while its queue is full.
     if (excess > capacity.totalMilliCpu * depth || excess > QUEUED_PER_NODE_MAX * milliCpu)

@@ -1,12 +1,13 @@
 /**
  * The state machine of one call of a bundled function in the supervisor.
  *
- *     waiting ─▶ running ─▶ taking ─▶ ended       returned or threw; `taking` with hooks or a wait
- *        │          │          ▲        ▲
- *        │          ▼          │        │
- *        │       stopping ─────┴────────┤         timed out; cancelled or fenced
- *        └──────────────────────────────┘
+ *     queued ─▶ waiting ─▶ running ─▶ taking ─▶ ended    returned or threw; `taking` with hooks or a wait
+ *        │         │          │          ▲        ▲
+ *        │         │          ▼          │        │
+ *        │         │       stopping ─────┴────────┤      timed out; cancelled or fenced
+ *        └─────────┴──────────────────────────────┘
  *
+ * Only a job of a stream is queued. If it was sent ahead to a process, it skips `waiting`.
  * While the job is waiting, its `beforeStart` hooks run and it queues for a pooled process. Once
  * the function has returned, the job can no longer be stopped, because its process may already be
  * running another function.
@@ -20,7 +21,7 @@ import type { Job, JobTools } from '../job.ts';
 import { JobFiles } from '../job-files.ts';
 import { sourceFilesOf } from '../../hooks/source.ts';
 import { TIMER_MS_MAX } from '../../shared/limits.ts';
-import type { CancelMode, EndHead, StagedFile } from '../../shared/messages.ts';
+import type { CancelHead, CancelMode, EndHead, StagedFile } from '../../shared/messages.ts';
 import { codeOfError, messageOfError, tailAtEnd } from '../../shared/node-condition.ts';
 import { logSizes, OutputLog } from '../../process/output-log.ts';
 import { awaitsSignal } from '../../process/stop-signals.ts';
@@ -42,8 +43,18 @@ export type OutputSource = 'pipe' | 'channel';
 export interface JobHost {
   abort(id: number, code: ErrorCode, message: string): void;
   reply(line: Line): void;
-  /** Sends SIGKILL to the process and all its descendants. */
-  kill(): void;
+  /** Sends SIGKILL to the process and all its descendants, unless the job has ended meanwhile. */
+  killCall(id: number): void;
+}
+
+/** Receives the transitions of a job that may be, or become, part of a stream. */
+export interface JobStreams {
+  /** Calls `begin`, `startOn` or `withdraw` of a queued job later. */
+  add(job: CallJob): void;
+  started(job: CallJob): void;
+  /** Called when a job needs its slot no longer. */
+  released(job: CallJob): void;
+  close(stream: number): void;
 }
 
 /** The queue in which a job waits for a pooled process. */
@@ -71,6 +82,7 @@ const OWN_FAILURES = new Set<ErrorCode>([
 /** The states of a call. `code` is the reason it is being stopped. */
 type State =
   | { readonly name: 'waiting' | 'ended' }
+  | { readonly name: 'queued'; readonly cancels: CancelHead[] }
   | { readonly name: 'running'; readonly host: JobHost; readonly startedAt: number }
   | {
       readonly name: 'stopping';
@@ -92,6 +104,7 @@ export class CallJob implements Job {
   context = '{}';
   /** The JSON text of the values that `head.needsKey` stands for. */
   sharedNeeds: string | undefined;
+  streams: JobStreams | undefined;
   /**
    * The job's directory and hooks. It is undefined if no hook applies, and then no directory is
    * created.
@@ -105,7 +118,7 @@ export class CallJob implements Job {
   readonly isPooled: boolean;
   /** A secret may be split between two chunks of one source, so each source has its own stream. */
   readonly #masked: Readonly<Record<OutputSource, MaskedStream>> | undefined;
-  readonly waitingSince = performance.now();
+  waitingSince = performance.now();
   readonly #queue: JobQueue;
   readonly #tools: JobTools;
   /**
@@ -116,6 +129,7 @@ export class CallJob implements Job {
   #use: CallUse | undefined;
   #group: CallGroup | undefined;
   #printedBytes = 0;
+  #wasSentAhead = false;
   /** Whether the function has succeeded, and has left neither a file nor a process behind. */
   #isUntouched = false;
   /** The stop signals that may have made the function return early. See messages.ts. */
@@ -167,14 +181,49 @@ export class CallJob implements Job {
     return this.#state.name === 'ended';
   }
 
+  /** Identifies the stream that the job belongs to, or that may later follow it. */
+  get stream(): number {
+    return this.head.stream ?? this.id;
+  }
+
+  /** Whether the function is about to be called, or has not returned yet. */
+  get holdsSlot(): boolean {
+    const { name } = this.#state;
+    return name === 'waiting' || name === 'running' || name === 'stopping';
+  }
+
+  /** Whether the job needs nothing from the supervisor before or after its call. */
+  get isBare(): boolean {
+    return this.#files === undefined && this.isPooled && !this.exclusive;
+  }
+
   /** The time at which a pooled process took the job, or undefined if none has. */
   get #startedAt(): number | undefined {
     return 'startedAt' in this.#state ? this.#state.startedAt : undefined;
   }
 
-  /** Runs the `beforeStart` hooks, then queues the job for a pooled process. */
   start(context: string): void {
     this.context = context;
+    if (this.head.stream === undefined) return this.begin();
+    this.#state = { name: 'queued', cancels: [] };
+    this.#made = this.waitingSince;
+    this.streams!.add(this);
+  }
+
+  /** Gives a queued job back to the node. */
+  withdraw(): void {
+    this.#become({ name: 'ended' }, 'queued');
+    this.#queue.forget(this);
+    this.#tools.onReturned?.(this.id);
+  }
+
+  /** Runs the `beforeStart` hooks, then queues the job for a pooled process. */
+  begin(): void {
+    if (this.#state.name === 'queued') {
+      this.#become({ name: 'waiting' }, 'queued');
+      this.waitingSince = performance.now();
+      this.#tools.onBegun?.(this.id);
+    }
     try {
       this.#made = this.#tools.root.ensure();
       this.#files?.makeForFunction(
@@ -205,9 +254,17 @@ export class CallJob implements Job {
   /** Records that a pooled process has taken the job, and starts the timeout. */
   startOn(host: JobHost, use: CallUse | undefined): void {
     this.#use = use;
-    this.#become({ name: 'running', host, startedAt: performance.now() }, 'waiting');
+    const before = this.#state;
+    this.#become({ name: 'running', host, startedAt: performance.now() }, 'waiting', 'queued');
     if (this.head.timeoutMs > 0)
       this.#after(this.head.timeoutMs, () => this.cancel('grace', 'MODULE_TIMEOUT'));
+    this.streams?.started(this);
+    if (before.name !== 'queued') return;
+    this.#wasSentAhead = true;
+    this.#tools.onBegun?.(this.id);
+    // These came when the process had already taken the job's permit.
+    for (const { mode, code } of before.cancels) this.cancel(mode, code);
+    if (this.signalledAt !== undefined) this.interrupt();
   }
 
   /** Handles the function's announcement that it runs several calls. */
@@ -230,14 +287,17 @@ export class CallJob implements Job {
   }
 
   cancel(mode: CancelMode, code: ErrorCode): void {
+    this.streams?.close(this.stream);
     const state = this.#state;
     switch (state.name) {
+      case 'queued':
+        return void state.cancels.push({ mode, code });
       case 'waiting':
         return this.#stopped(code);
       case 'running':
         return this.#stop(state, mode, code);
       case 'stopping':
-        if (mode === 'now') state.host.kill();
+        if (mode === 'now') state.host.killCall(this.id);
         return;
       case 'taking':
         this.#files?.hurry();
@@ -251,6 +311,7 @@ export class CallJob implements Job {
 
   interrupt(): void {
     this.signalledAt ??= performance.now();
+    this.streams?.close(this.stream);
     const stop = (): void => this.cancel('grace', 'NODE_STOPPING');
     const { graceMs = this.#tools.init.graceMs } = this.head;
     const waitMs = this.head.checkpoint === undefined ? Math.max(graceMs, FINISH_MS) : graceMs;
@@ -266,10 +327,13 @@ export class CallJob implements Job {
     // An error may mean that the signal has killed a child process in the middle of a write.
     const isOrderly = end === 'succeeded' || end === 'exited';
     const waits = awaitsSignal({ startedAt, hasCheckpoint, wasKilled });
+    // The supervisor learns late of the start of a call that it has sent ahead.
+    const since = this.#wasSentAhead ? this.waitingSince : startedAt;
+    if (end !== 'succeeded') this.streams?.close(this.stream);
     this.#take();
     if (waits) this.#tools.onExited?.(this.id, { hasSucceeded: end === 'succeeded' });
     void this.#tools.signals
-      .interrupted(startedAt, waits, end === 'succeeded' ? [...this.interruptibleBy] : undefined)
+      .interrupted(since, waits, end === 'succeeded' ? [...this.interruptibleBy] : undefined)
       .then((was) => (was ? this.#stopped('NODE_STOPPING', isOrderly) : conclude()));
   }
 
@@ -283,10 +347,14 @@ export class CallJob implements Job {
     code: ErrorCode,
   ) {
     this.#become({ name: 'stopping', host, startedAt, code }, 'running');
-    if (mode === 'now') return host.kill();
+    if (mode === 'now') return host.killCall(this.id);
     host.abort(this.id, code, stopMessage(code, this.head));
     const { graceMs = this.#tools.init.graceMs } = this.head;
-    this.#after(graceMs, () => host.kill());
+    this.#after(graceMs, () => host.killCall(this.id));
+  }
+
+  get hasOutputs(): boolean {
+    return this.#files !== undefined && this.head.outputs.length > 0;
   }
 
   /**
@@ -294,8 +362,7 @@ export class CallJob implements Job {
    * @param written A `WrittenHead` as untrusted JSON text.
    */
   async adoptWritten(home: string, written: string): Promise<void> {
-    if (this.#files === undefined || this.head.outputs.length === 0) return;
-    await adoptWrittenFiles(JSON.parse(written) as WrittenHead, home, this.#files.work, this.head);
+    await adoptWrittenFiles(JSON.parse(written) as WrittenHead, home, this.#files!.work, this.head);
   }
 
   /** Whether the function has thrown or timed out, given its `end` message. Call it before `returned`. */
@@ -412,6 +479,7 @@ export class CallJob implements Job {
   #fail(code: ErrorCode, message: string, exitCode: number | null): void {
     const head = JSON.stringify(this.#headOf(code, message, exitCode));
     const files = this.#files;
+    this.streams?.close(this.stream);
     if (files === undefined || this.#startedAt === undefined || !OWN_FAILURES.has(code))
       return this.#end(head, '{}');
     this.#take();
@@ -484,8 +552,10 @@ export class CallJob implements Job {
   #become(next: State, ...from: readonly State['name'][]): void {
     const { name } = this.#state;
     assert(from.includes(name), `invalid function call transition from ${name} to ${next.name}`);
+    const heldSlot = this.holdsSlot;
     clearTimeout(this.#timer);
     this.#state = next;
+    if (heldSlot && !this.holdsSlot) this.streams?.released(this);
   }
 
   /** Calls back after a delay, unless the state has changed by then. */

@@ -15,6 +15,7 @@
 import { availableParallelism } from 'node:os';
 import { performance } from 'node:perf_hooks';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
+import { tryOr } from '../../../errors.ts';
 import { isMemoryScarce } from '../../../io/resources.ts';
 import { gpuKeysOf } from '../../shared/gpus.ts';
 import { BundleDirectory } from './bundle-directory.ts';
@@ -107,6 +108,20 @@ export class HostPool implements JobQueue {
     const gpus = gpuKeysOf(job.head.gpus);
     if (this.#idleOn(gpus).length === 0) this.#enqueue(job, isSentAgain);
     else void this.freeGpus(gpus).then(() => !job.ended && this.#enqueue(job, isSentAgain));
+  }
+
+  /** Sends jobs to the process that runs their stream, up to the first that may not run there. */
+  sendAhead(host: PooledHost, jobs: readonly CallJob[]): void {
+    // While other jobs wait for a process, a stream gets one for a single batch.
+    if (this.#stopped || (this.#waiting.size > 0 && host.isStreaming)) return;
+    if (!host.takesCallsAhead || !tryOr(() => this.#tools.root.ensure() > 0, false)) return;
+    if (!host.directoryLost) host.sendAhead(jobs, (job) => job.isBare && this.#mayRun(host, job));
+  }
+
+  /** Returns the process that is running this job. */
+  hostOf(job: CallJob): PooledHost | undefined {
+    for (const host of this.#hosts) if (host.runs(job)) return host;
+    return undefined;
   }
 
   /** See `JobFactory.freeGpus`. */

@@ -2,6 +2,7 @@
  * The entry point of a pooled process (`node host.js BUNDLE`). It runs one bundle's functions, one
  * at a time, as the supervisor requests on descriptor 3. It exits when the supervisor does.
  */
+import { AsyncResource } from 'node:async_hooks';
 import { constants, copyFileSync, lstatSync, mkdirSync, readdirSync, writeSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { basename, join } from 'node:path';
@@ -32,11 +33,12 @@ import { encodeError, ERROR_OUTPUT, REPORTS_ERROR } from '../../shared/error-val
 import { jsonLosses } from '../../shared/json-losses.ts';
 import { thrownMessage, thrownReport, userStack } from '../../shared/thrown.ts';
 import { jsonOfReturn } from '../../shared/values.ts';
-import type { CallHead, CallPlace, WrittenHead } from './messages.ts';
+import type { CallHead, CallPlace, StreamHead, WrittenHead } from './messages.ts';
 import type { Json } from '../../../records/json.ts';
 import { copierOf, defineNeeds } from './copied-needs.ts';
 import { linkPackages, packageAdvice } from './npm/in-host.ts';
 import { OwnFiles } from './own-files.ts';
+import { ReceivedCalls } from './streams/received-calls.ts';
 import { callOrigins, failsCall, unhandledWarning } from './unhandled.ts';
 import type { CallOrigin, UnhandledKind } from './unhandled.ts';
 import { contextReads, watchContext, watchParams } from './watched-context.ts';
@@ -153,6 +155,11 @@ let output: Buffer[] = [];
 let outputBytes = 0;
 const sleeper = new Int32Array(new SharedArrayBuffer(4));
 let current: Call | undefined;
+let ahead: ReceivedCalls | undefined;
+/** Whether `serve` is working through the calls. */
+let isServing = false;
+/** The latest head. The calls of a stream mostly have the same. */
+let latest: { readonly text: string; readonly head: CallHead } | undefined;
 /** Whether an uncaught exception or a lost working directory has left the state of this process in doubt. */
 let isSpent = false;
 /** Whether user code has received a stop signal, or could unnoticed. Later calls may remember it. */
@@ -191,9 +198,10 @@ async function loadFor(
   for (const name of processVariables?.names ?? []) process.env[name] = env[name];
   const perCall = processVariables?.perCall;
   if (perCall !== undefined)
-    environment = new WatchedEnvironment(Object.keys(perCall), (digests) =>
-      send(lineText('loaded', id, '{}', JSON.stringify(digests))),
-    );
+    environment = new WatchedEnvironment(Object.keys(perCall), (digests) => {
+      ahead?.halt();
+      send(lineText('loaded', id, '{}', JSON.stringify(digests)));
+    });
   try {
     await load(process.argv[2] ?? '', process.argv[3]);
     return '';
@@ -235,14 +243,13 @@ function restoreLoadedState(): void {
   }
 }
 
-/** Returns the messages that report a call's changes in this process's directory, or ''. */
-function writtenLines(id: number): string {
-  if (ownFiles === undefined) return lineText('spent', id, '{}', '{}');
-  const byCall = ownFiles.changes();
+/** Returns the message that reports a call's changes in this process's directory, or ''. */
+function writtenLine(id: number): string {
+  const byCall = ownFiles?.changes() ?? [];
+  if (ownFiles === undefined || byCall.length > 0) isSpent = true;
   if (byCall.length + byImports.length === 0) return '';
   const head: WrittenHead = { entryDirectory: 'code', byImports, byCall };
-  const written = lineText('written', id, JSON.stringify(head), '{}');
-  return byCall.length === 0 ? written : written + lineText('spent', id, '{}', '{}');
+  return lineText('written', id, JSON.stringify(head), '{}');
 }
 
 /**
@@ -325,13 +332,14 @@ function end(
   };
   send(
     takeOutput() +
-      writtenLines(current.id) +
+      writtenLine(current.id) +
       (isSpent ? lineText('spent', current.id, '{}', '{}') : '') +
       (hasHandledStop ? lineText('interruptible', current.id, '{}', '{}') : '') +
       (hasHadChildren(current) ? lineText('children', current.id, '{}', '{}') : '') +
       lineText(kind, current.id, JSON.stringify(head), values),
   );
   current = undefined;
+  if (code !== '' || isSpent) ahead?.halt();
 }
 
 /** Ends the current call with an error that it has thrown, or with `fatal`, has not caught. */
@@ -486,14 +494,36 @@ function applyEnv(env: Readonly<Record<string, string>>): () => void {
     });
 }
 
+function executeLine({ id, head, body }: Line): Promise<void> {
+  const plain = JSON.parse(body) as Plain & { sharedNeeds?: Json };
+  if (plain.sharedNeeds !== undefined) {
+    copyNeeds = copierOf(plain.sharedNeeds);
+    delete plain.sharedNeeds;
+  }
+  if (latest?.text !== head) latest = { text: head, head: JSON.parse(head) as CallHead };
+  return execute(id, latest.head, plain);
+}
+
+/** Runs a call, and then those that were sent ahead. */
+async function serve(first: Line | undefined): Promise<void> {
+  isServing = true;
+  // A scope of its own keeps a call's `AsyncLocalStorage.enterWith` from reaching the next one.
+  for (let line = first; line !== undefined; line = ahead?.take())
+    await new AsyncResource('SkeinCall').runInAsyncScope(executeLine, undefined, line);
+  isServing = false;
+}
+
 function onLine(line: Line): void {
   if (line.kind === 'call') {
-    const plain = JSON.parse(line.body) as Plain & { sharedNeeds?: Json };
-    if (plain.sharedNeeds !== undefined) {
-      copyNeeds = copierOf(plain.sharedNeeds);
-      delete plain.sharedNeeds;
-    }
-    void execute(line.id, JSON.parse(line.head) as CallHead, plain);
+    ahead?.resume();
+    void serve(line);
+  } else if (line.kind === 'ahead') {
+    ahead?.add(line);
+    if (!isServing) void serve(ahead?.take());
+  } else if (line.kind === 'stream') {
+    ahead = tryOr(() => new ReceivedCalls(JSON.parse(line.head) as StreamHead), undefined);
+    // Another program has deleted the pipes. The supervisor takes back the calls that do not begin.
+    if (ahead === undefined) isSpent = true;
   } else if (line.kind === 'reply') {
     awaitedReplies.get(line.head)?.(JSON.parse(line.body) as ChildJobReply);
     awaitedReplies.delete(line.head);

@@ -2,7 +2,7 @@
  * The messages of the function driver. The supervisor and a pooled process (host) exchange lines in
  * the format of ../../shared/lines.ts:
  *
- *     supervisor → host   call, abort, proceed, halt, reply
+ *     supervisor → host   call, abort, proceed, halt, reply, stream, ahead
  *     host → supervisor   end, fatal, output, progress, written, spent, touched, group, next, unhandled,
  *                         interruptible, children, unwatched, request, loaded
  *
@@ -15,6 +15,7 @@
  * `unwatched` precedes `end` too, and names a stop signal that native code may have handled unnoticed.
  * The supervisor forwards a `request` to the node, whose `reply` repeats its head.
  * `loaded` has the digests of those of `ProcessVariables.perCall` that loading has read so far.
+ * `ahead` is a `call` that may begin only with a permit, and `stream` precedes the first one.
  */
 import type { JobHead } from '../../shared/messages.ts';
 
@@ -54,6 +55,16 @@ export interface CallHead extends JobHead {
    * context as `sharedNeeds`, unless they are the last ones that it has given to the process.
    */
   readonly needsKey?: string;
+}
+
+/** Head of the `stream` message. See "Call streams" in ../../DESIGN.md. */
+export interface StreamHead {
+  /** The path of the named pipe with one byte for each call that may begin. */
+  readonly permits: string;
+  /** The path of the named pipe that is the process's stdout and stderr. */
+  readonly output: string;
+  /** The text to write there before each call. */
+  readonly separator: string;
 }
 
 export interface CalledTask {

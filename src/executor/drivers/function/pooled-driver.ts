@@ -17,6 +17,7 @@ import type { BundleHead, CallHead, NeedsHead, NpmArchive } from './messages.ts'
 import { ResultBatch } from './result-batch.ts';
 import { SentBundles } from './sent-bundles.ts';
 import { SharedNeeds } from './shared-needs.ts';
+import { CallStreams } from './streams/call-streams.ts';
 import { itemBase } from '../../../core/cell/spec/files/item-files.ts';
 import { itemFileOf } from '../../../core/lib/paths/item-file.ts';
 import { givenIdentity } from '../../shared/environment.ts';
@@ -84,11 +85,11 @@ function createRunner(
           bundles.forget(bundle);
           sendBundle();
         },
-        onEnd({ error }) {
+        onEnd(outcome) {
           running.delete(execution);
           sharedNeeds.release(execution);
           // The disk may have been too full for the bundle, so the next call sends it again.
-          if (error?.code === 'NODE_EXHAUSTED') bundles.forget(bundle);
+          if (outcome?.error?.code === 'NODE_EXHAUSTED') bundles.forget(bundle);
         },
       });
       running.set(execution, bundle);
@@ -118,6 +119,7 @@ function archiveOf(
 function createJobFactory(tools: JobTools, language: Language): JobFactory {
   const pool = new HostPool(tools, language);
   const results = new ResultBatch();
+  const streams = new CallStreams(pool, tools);
   const sharedNeeds = new Map<string, string>();
   const callTools: JobTools = {
     ...tools,
@@ -132,9 +134,11 @@ function createJobFactory(tools: JobTools, language: Language): JobFactory {
   return {
     create(id, given, headText) {
       const head = given as CallHead;
-      results.begin(id);
+      // The results of a stream arrive together anyway.
+      if (head.stream === undefined) results.begin(id);
       const variant = (language.variantOf?.(head) ?? '') + variantOf(head);
       const job = new CallJob(id, head, headText, callTools, pool, variant);
+      job.streams = streams;
       if (head.needsKey !== undefined) {
         job.sharedNeeds = sharedNeeds.get(head.needsKey);
         assert(job.sharedNeeds !== undefined, 'shared values must precede the calls that use them');
@@ -160,6 +164,7 @@ function createJobFactory(tools: JobTools, language: Language): JobFactory {
       }
       pool.sentAgain(hash);
     },
+    closeStream: (stream) => streams.close(stream),
     hasPooled: () => !pool.isEmpty,
     freeGpus: (keys) => pool.freeGpus(keys),
     freeMemory: () => pool.freeMemory(),

@@ -1,6 +1,6 @@
 /**
  * The supervisor's handle on one pooled process. It starts the process, gives it one job at a time,
- * and kills it with all its descendants.
+ * and kills it with all its descendants. The next jobs of a stream are sent ahead.
  */
 import type { ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
@@ -20,6 +20,7 @@ import type { SecretMask } from '../../shared/secret-mask.ts';
 import { clipText } from '../../shared/tail.ts';
 import {
   ERROR_MESSAGE_BYTES_MAX,
+  HOST_EXECUTIONS_MAX,
   HOST_LINE_LENGTH_MAX,
   KILL_WAIT_MS,
 } from '../../shared/limits.ts';
@@ -27,6 +28,8 @@ import { LineReader, LineWriter } from '../../shared/lines.ts';
 import type { Line } from '../../shared/lines.ts';
 import type { Cgroup } from '../../process/cgroups/cgroup.ts';
 import { CallMeter } from './call-meter.ts';
+import { HostInput, withoutReadAhead } from './host-input.ts';
+import { SENT_CALLS_MAX, SentCalls } from './streams/sent-calls.ts';
 import { IdleVictim } from './idle-victim.ts';
 import { MARKER_VARIABLE } from '../../shared/messages.ts';
 import type { Progress } from '../../../ports/executor.ts';
@@ -47,6 +50,14 @@ const PROGRESS_GAP_MS = 100;
 const WAIT_TAG = '[waits-for:';
 /** The number of unhandled errors that one process may write to the node's log. */
 const UNHANDLED_NOTES_MAX = 100;
+/** While a process has this many calls ahead, the supervisor reads their results in groups. */
+const BUSY_STREAM_CALLS_MIN = 4;
+
+/**
+ * Whether calls may be sent ahead. A process is `closed` when it starts and after it has lost permits,
+ * `opening` during the next ordinary call, and `open` after that.
+ */
+type Admission = 'closed' | 'opening' | 'open';
 
 export interface HostEvents {
   /** Called when the process has finished a job and can take the next. */
@@ -73,7 +84,7 @@ export class PooledHost implements JobHost {
   #overlay: OverlayPlan | undefined;
   readonly #childWaits: ChildWaits;
   #writer: LineWriter | undefined;
-  #channel: Socket | undefined;
+  readonly #input = new HostInput((line) => this.#onLine(line));
   #pipe: OutputPipe | undefined;
   /**
    * The creation time of the supervisor's directory, as recorded when this process started.
@@ -86,10 +97,15 @@ export class PooledHost implements JobHost {
   #meter: CallMeter | undefined;
   #victim: IdleVictim | undefined;
   #job: CallJob | undefined;
+  /** The job that the output in the pipe belongs to. With calls ahead, it may be a later one. */
+  #printingJob: CallJob | undefined;
+  /** It is created for the first call that is sent ahead. */
+  #ahead: SentCalls<CallJob> | undefined;
+  #admission: Admission = 'closed';
+  /** Whether the pool knows that the process has no job. */
+  #isFreed = false;
   /** Whether the process must not run another function. */
   #spent = false;
-  /** Whether reading is paused until the job's log has been written. */
-  #paused = false;
   /** The latest `progress` message, if it has not been forwarded yet. */
   #progress: Line | undefined;
   #progressTimer: NodeJS.Timeout | undefined;
@@ -101,6 +117,8 @@ export class PooledHost implements JobHost {
   /** Set while the process runs its shutdown hooks. */
   #shutdownTimer: NodeJS.Timeout | undefined;
   #killed: Promise<boolean> | undefined;
+  /** Whether the process has exited, and its last results are being read. */
+  #isExiting = false;
   #exited = false;
   #waitingJobId: number | undefined;
   #whyKilled = '';
@@ -154,7 +172,7 @@ export class PooledHost implements JobHost {
   }
 
   get usable(): boolean {
-    return !this.#dying && !this.#exited && this.#shutdownTimer === undefined;
+    return !this.#dying && !this.#isExiting && !this.#exited && this.#shutdownTimer === undefined;
   }
 
   /**
@@ -171,7 +189,23 @@ export class PooledHost implements JobHost {
   }
 
   get busy(): boolean {
-    return this.#job !== undefined;
+    return this.#job !== undefined || (this.#ahead?.size ?? 0) > 0;
+  }
+
+  get takesCallsAhead(): boolean {
+    return this.#admission === 'open' && this.usable && this.#pipe?.path !== undefined;
+  }
+
+  /** Whether calls have been sent ahead since the latest ordinary one. */
+  isStreaming = false;
+
+  runs(job: CallJob): boolean {
+    return this.#job === job;
+  }
+
+  /** Whether a job was sent ahead, has not started, and has not been taken back. */
+  hasAhead(job: CallJob): boolean {
+    return this.#ahead?.has(job) === true;
   }
 
   /** Whether the bundle was loaded as it would be for this job. */
@@ -192,6 +226,10 @@ export class PooledHost implements JobHost {
 
   /** Starts the process, which loads `bundleFile`. Throws if the system cannot create it. */
   start(head: CallHead, bundleFile: string): void {
+    withoutReadAhead(() => this.#spawn(head, bundleFile));
+  }
+
+  #spawn(head: CallHead, bundleFile: string): void {
     const program = this.#language.programOf(head, bundleFile, this.#tools.init);
     this.gpus = gpuKeysOf(head.gpus);
     this.#loadedValues = Object.entries(head.processVariables?.perCall ?? {});
@@ -201,9 +239,10 @@ export class PooledHost implements JobHost {
     this.#childWaits.open();
     this.#pipe = new OutputPipe(
       this.#tools.pipes,
-      (bytes) => this.#output(bytes, 'pipe'),
+      (bytes) => (this.#ahead === undefined ? this.#onPipe(bytes) : this.#ahead.read(bytes)),
       () => {},
     );
+    this.#input.add(this.#pipe);
     let child: ChildProcess | undefined;
     try {
       this.#cgroup = this.#tools.cgroups?.create(head);
@@ -233,7 +272,7 @@ export class PooledHost implements JobHost {
         null,
       ),
     );
-    child.once('exit', (code, signal) => this.#onExit(code, signal));
+    child.once('exit', (code, signal) => this.#afterLastResults(() => this.#onExit(code, signal)));
     this.#pid = child.pid;
     if (child.pid !== undefined) {
       this.#tree = treeOf(child.pid, this.#mark);
@@ -244,12 +283,12 @@ export class PooledHost implements JobHost {
     // emits `error` shortly afterwards.
     const channel = (child.stdio as readonly unknown[] | undefined)?.[3];
     if (!(channel instanceof Socket)) return;
-    this.#channel = channel;
+    this.#input.add(channel);
     this.#writer = new LineWriter(channel);
     const reader = new LineReader(
       HOST_LINE_LENGTH_MAX,
-      (line) => this.#onLine(line),
-      () => this.#misbehaved("the function's process sent a message that is too large"),
+      (line) => this.#input.receive(line),
+      () => this.#input.afterOutput(() => this.#onOversizedLine()),
     );
     channel.setEncoding('utf8');
     channel.on('data', (text: string) => reader.push(text));
@@ -257,10 +296,76 @@ export class PooledHost implements JobHost {
   }
 
   run(job: CallJob): void {
+    if (this.#admission === 'closed') this.#admission = 'opening';
+    this.isStreaming = false;
+    this.#isFreed = false;
+    this.#printingJob = job;
+    this.#noteTask(job);
+    this.#begin(job);
+    this.#writer?.send('call', job.id, job.headText, this.#contextOf(job));
+  }
+
+  /** Sends jobs that are to follow the current one, up to the first that `mayRun` refuses. */
+  sendAhead(jobs: readonly CallJob[], mayRun: (job: CallJob) => boolean): void {
+    const sent: CallJob[] = [];
+    const countMax = Math.min(SENT_CALLS_MAX, HOST_EXECUTIONS_MAX - this.executions);
+    for (const job of jobs) {
+      const ahead = mayRun(job) ? (this.#ahead ??= this.#openStream()) : undefined;
+      if (ahead === undefined || ahead.size + sent.length >= countMax) break;
+      this.#noteTask(job);
+      this.#writer?.send('ahead', job.id, job.headText, this.#contextOf(job));
+      sent.push(job);
+    }
+    if (sent.length === 0) return;
+    this.isStreaming = true;
+    this.#ahead!.add(sent);
+  }
+
+  /** Returns undefined if the node lacks the resources. The calls are then sent one at a time. */
+  #openStream(): SentCalls<CallJob> | undefined {
+    const create = (): SentCalls<CallJob> =>
+      new SentCalls(this.#tools.pipes, this.#pipe!.path!, {
+        output: (bytes) => this.#onPipe(bytes),
+        separated: (job) => {
+          this.#printingJob = job;
+          this.#proceed();
+        },
+      });
+    const ahead = tryOr(create, undefined);
+    if (ahead !== undefined) this.#writer?.send('stream', 0, JSON.stringify(ahead.head));
+    return ahead;
+  }
+
+  /** Makes sure that the calls ahead do not begin, except those whose permits the process has. */
+  takeBack(): void {
+    if (this.#ahead === undefined || this.#exited) return;
+    this.#ahead.takeBack();
+    this.#admission = 'closed';
+    // The shared values may have been part of a call that the process drops.
+    this.#needsKey = undefined;
+    process.nextTick(() => this.#proceed());
+  }
+
+  /** Starts the next job that was sent ahead, or frees a process that has none. */
+  #proceed(): void {
+    if (this.#job !== undefined || !this.usable || this.#isFreed) return;
+    const next = this.#ahead?.first;
+    if (next === undefined) {
+      this.#isFreed = true;
+      this.#victim?.onIdle();
+      this.#events.free(this);
+    } else if (this.#ahead!.hasFirstBegun || this.#admission !== 'open') this.#begin(next);
+  }
+
+  #noteTask({ head: { task } }: CallJob): void {
+    if (task !== undefined) this.tasks.add(task.name);
+  }
+
+  #begin(job: CallJob): void {
+    this.#ahead?.delete(job);
     this.#job = job;
     this.#mask = job.log.mask;
     this.executions++;
-    if (job.head.task !== undefined) this.tasks.add(job.head.task.name);
     this.busySince = performance.now();
     this.#isTouched = false;
     this.#victim?.onBusy();
@@ -269,7 +374,6 @@ export class PooledHost implements JobHost {
     );
     if (this.#pid !== undefined) this.#tools.children?.begin(this.#tree, this.#pid);
     job.startOn(this, this.#meter?.begin());
-    this.#writer?.send('call', job.id, job.headText, this.#contextOf(job));
   }
 
   #contextOf({ context, sharedNeeds, head }: CallJob): string {
@@ -298,8 +402,15 @@ export class PooledHost implements JobHost {
     this.#writer?.send('shutdown', 0);
   }
 
+  killCall(id: number): void {
+    if (!this.isStreaming) return this.kill();
+    // The job's result may be unread, and the process may be running the next one.
+    this.#input.afterOutput(() => this.#job?.id === id && this.kill());
+  }
+
   kill(): void {
     if (this.#dying || this.#exited) return;
+    this.takeBack();
     this.#dying = true;
     this.#killed = this.#killTree();
     void this.#killed.then(() => {
@@ -337,14 +448,18 @@ export class PooledHost implements JobHost {
     if (line.kind === 'unhandled') return this.#noteUnhandled(line.body);
     // Start-up work may read a variable between two calls.
     if (line.kind === 'loaded') return this.#onLoaded(line.body);
+    if (this.#dying) return;
+    const next = this.#job === undefined ? this.#ahead?.first : undefined;
+    // A message can overtake its call's separator, which is in another pipe.
+    if (next?.id === line.id) this.#begin(next);
     const job = this.#job;
-    if (job === undefined || line.id !== job.id || this.#dying) return;
+    if (job === undefined || line.id !== job.id) return;
     if (line.kind === 'end') {
-      this.#afterOutput(job, () => this.#onEnd(job, line));
+      this.#onEnd(job, line);
     } else if (line.kind === 'group') {
       job.beginGroup();
     } else if (line.kind === 'next') {
-      this.#afterOutput(job, () => this.#onNext(job, line));
+      this.#onNext(job, line);
     } else if (line.kind === 'written') {
       this.#written = line.head;
       this.#isTouched = true;
@@ -359,7 +474,7 @@ export class PooledHost implements JobHost {
       if (this.#tools.children?.endedWellBefore(this.#tree, job.signalledAt) !== true)
         job.interruptibleBy = new Set(STOP_SIGNALS);
     } else if (line.kind === 'output') {
-      this.#output(outputOf(line.body), 'channel');
+      this.#output(job, outputOf(line.body), 'channel');
     } else if (line.kind === 'progress') {
       this.#progress = line;
       if (this.#progressTimer === undefined) this.#forwardProgress();
@@ -377,6 +492,8 @@ export class PooledHost implements JobHost {
   #onLoaded(json: string): void {
     const read = tryOr((): unknown => JSON.parse(json), undefined);
     if (isRecord(read)) this.#loadedValues = Object.entries(read);
+    // The process stops taking calls ahead, because they may need other values.
+    if (this.isStreaming) this.takeBack();
   }
 
   /** Logs an `unhandled` message. User code may have written it, so it can contain anything. */
@@ -400,33 +517,16 @@ export class PooledHost implements JobHost {
     this.#progressTimer = setTimeout(() => this.#forwardProgress(), PROGRESS_GAP_MS).unref();
   }
 
-  /**
-   * Calls back once the function's last output has been read from the pipe. That takes one whole
-   * turn of the event loop during which reading is not paused.
-   */
-  #afterOutput(job: CallJob, callback: () => void): void {
-    const again = (): void => job.log.whenDrained(() => this.#afterOutput(job, callback));
-    setImmediate(() => {
-      if (this.#paused) again();
-      else setImmediate(() => (this.#paused ? again() : callback()));
-    });
+  #onPipe(bytes: Uint8Array): void {
+    if (this.#printingJob !== undefined) this.#output(this.#printingJob, bytes, 'pipe');
   }
 
   /**
    * Appends to the job's log. If disk writes cannot keep up, reading pauses, so the pipe fills up
    * and the function blocks.
    */
-  #output(bytes: Uint8Array, source: OutputSource): void {
-    const job = this.#job;
-    if (job === undefined || job.print(bytes, source)) return;
-    this.#paused = true;
-    this.#pipe?.pause();
-    this.#channel?.pause();
-    job.log.whenDrained(() => {
-      this.#paused = false;
-      this.#pipe?.resume();
-      this.#channel?.resume();
-    });
+  #output(job: CallJob, bytes: Uint8Array, source: OutputSource): void {
+    if (!job.print(bytes, source)) job.log.whenDrained(this.#input.pause());
   }
 
   #onNext(job: CallJob, line: Line): void {
@@ -437,7 +537,7 @@ export class PooledHost implements JobHost {
   #onEnd(job: CallJob, line: Line): void {
     const written = this.#written;
     this.#written = undefined;
-    if (written === undefined || this.#job !== job) return this.#onReturned(job, line);
+    if (written === undefined || !job.hasOutputs) return this.#onReturned(job, line);
     job.adoptWritten(this.#folder, written).then(
       // The directory of a dying process is being deleted, so its files may be incomplete.
       () => this.usable && this.#onReturned(job, line),
@@ -451,6 +551,8 @@ export class PooledHost implements JobHost {
   #onReturned(job: CallJob, line: Line): void {
     if (this.#job !== job) return;
     this.#job = undefined;
+    if (this.#printingJob === job) this.#printingJob = undefined;
+    if (this.#admission === 'opening') this.#admission = 'open';
     this.#childWaits.stop();
     this.#tools.children?.end(this.#tree);
     this.#meter?.end(false);
@@ -468,9 +570,20 @@ export class PooledHost implements JobHost {
       return void (this.#killed?.then(end) ?? end());
     }
     job.returned(line.head, line.body, this.#isTouched);
-    if (!this.usable) return;
-    this.#victim?.onIdle();
-    this.#events.free(this);
+    this.#proceed();
+    if ((this.#ahead?.size ?? 0) >= BUSY_STREAM_CALLS_MIN) this.#input.rest();
+  }
+
+  #onOversizedLine(): void {
+    this.#misbehaved("the function's process sent a message that is too large");
+  }
+
+  /** Lets the jobs end that a process had finished when it exited. */
+  #afterLastResults(callback: () => void): void {
+    if (this.#dying) return callback();
+    this.#isExiting = true;
+    this.takeBack();
+    this.#input.afterOutput(callback);
   }
 
   #misbehaved(why: string): void {
@@ -502,6 +615,7 @@ export class PooledHost implements JobHost {
 
   #onGone(code: ErrorCode, message: string, exitCode: number | null): void {
     if (this.#exited) return;
+    this.takeBack();
     this.#exited = true;
     clearTimeout(this.#shutdownTimer);
     this.#childWaits.close();
@@ -511,6 +625,10 @@ export class PooledHost implements JobHost {
     // loop read it first.
     setImmediate(() => {
       job?.died(code, message, exitCode);
+      for (const begun of this.#ahead?.close() ?? []) {
+        begun.startOn(this, undefined);
+        begun.died(code, message, exitCode);
+      }
       this.#pipe?.close();
       this.#cgroup?.remove();
       // The directory may hold a copy of the source files, so it is deleted in the background.
@@ -518,6 +636,7 @@ export class PooledHost implements JobHost {
       if (this.#overlay !== undefined) removeModuleTree(this.#overlay.directory).catch(() => {});
     });
     this.#job = undefined;
+    this.#printingJob = undefined;
     this.#events.gone(this);
   }
 }

@@ -10,6 +10,7 @@ import type { CellId, Fence, NodeId, RunNumber } from '../../../core/lib/ids.ts'
 import { checkpointFor } from '../../../core/cell/rules/executions/checkpoints.ts';
 import { isNeverRebuilt, presentHolders } from '../../../core/cell/state/files/copies.ts';
 import { openNeeds, specOf } from '../../../core/cell/state/accessors.ts';
+import { supports } from '../../../core/cell/spec/level.ts';
 import { filesOf, filesOfParam } from '../../../core/cell/spec/files/files.ts';
 import {
   filesOfNeed,
@@ -119,15 +120,19 @@ export class Assigner {
 
   #send(state: CellState, session: SoftSession, module: ModuleRecord, fence: Fence): void {
     const { run } = module;
+    const isResent = session.assigned.has(fence);
+    // A member has the run in its replica, or soon will. Otherwise it asks, and the claim is resent.
+    const usesReplica =
+      session.member !== '' && isQueued(module) && !isResent && supports(state.level, 'deepQueues');
     if (
       session.node !== this.#context.self &&
+      !usesReplica &&
       (session.specs.get(run.number)?.state ?? 'lost') === 'lost' &&
       !this.#sendSpec(session, run.number, module)
     )
       return;
     // `Infinity` marks a claim that is already in the send queue. Do not queue it twice.
     if (session.assigned.get(fence) === Infinity) return;
-    const isResent = session.assigned.has(fence);
     session.assigned.set(fence, this.#context.now());
     const origin = this.#init.originOf?.(module);
     const claim = assignItemOf(state, module, fence, origin, session.shortage !== undefined);

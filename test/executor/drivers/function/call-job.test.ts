@@ -41,7 +41,7 @@ function starved(
   const host: JobHost = {
     reply: () => undefined,
     abort: () => {},
-    kill: () => {},
+    killCall: () => {},
   };
   new CallJob(1, call, JSON.stringify(call), tools as JobTools, {
     call(job) {

@@ -9,7 +9,7 @@ import {
   type Requirement,
 } from '../../spec/matching.ts';
 import type { CellState, SessionRecord } from '../state.ts';
-import { QUEUED_PER_SLOT_MAX } from '../../spec/limits.ts';
+import { LEGACY_QUEUED_PER_SLOT_MAX, QUEUED_PER_SLOT_MAX } from '../../spec/limits.ts';
 import { supports } from '../../spec/level.ts';
 import { suspectOn } from './suspects.ts';
 
@@ -58,13 +58,17 @@ export function nodeProblem(
   return requirement.usesGpus && !hasGpusFor(state, requirement, session) ? 'no free GPU' : '';
 }
 
+export function queuedPerSlotMax({ level }: CellState): number {
+  return supports(level, 'deepQueues') ? QUEUED_PER_SLOT_MAX : LEGACY_QUEUED_PER_SLOT_MAX;
+}
+
 /** Returns why a session's node cannot queue a module with this requirement now, or ''. */
 export function queueProblem(
   state: CellState,
   requirement: Requirement,
   session: SessionRecord,
 ): string {
-  const milliCpuMax = totalMilliCpu(session.capabilities) * (1 + QUEUED_PER_SLOT_MAX);
+  const milliCpuMax = totalMilliCpu(session.capabilities) * (1 + queuedPerSlotMax(state));
   const isFull = session.milliCpuUsed + requirement.milliCpu > milliCpuMax;
   return fitProblem(state, requirement, session) || (isFull ? 'its queue is full' : '');
 }
