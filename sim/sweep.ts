@@ -28,7 +28,7 @@ Options:
   --batches      Include long lists of short items, so that modules are claimed ahead
   --rows         Add stages over a table to every run, with independent rows
   --stored-jobs  Start jobs of deployed tasks, with small windows
-  --slow-cpus    Include slow CPUs, and with --stored-jobs, large bursts of jobs
+  --slow-cpus    Include slow CPUs, and with --stored-jobs, large batches of jobs
   --triggers     Run only triggers, with drains, hanging jobs and long outages
   --seed S       Use the seeds S, S+1, S+2, … (default: the current commit hash)
   --seeds N      Stop after N seeds

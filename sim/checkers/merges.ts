@@ -34,6 +34,8 @@ interface Success extends Position {
   readonly isRemoved?: boolean;
 }
 
+type Acceptance = Position & { readonly number: number };
+
 export class MergeChecker implements Checker {
   readonly #report: Report;
   readonly #knowledge: Knowledge;
@@ -47,7 +49,7 @@ export class MergeChecker implements Checker {
    */
   readonly #remade = new Set<string>();
   /** The entry that accepted each run which a client has submitted. */
-  readonly #accepted = new Map<string, Position>();
+  readonly #accepted = new Map<string, Acceptance>();
 
   constructor(report: Report, knowledge: Knowledge, ledger: Ledger) {
     this.#knowledge = knowledge;
@@ -64,7 +66,7 @@ export class MergeChecker implements Checker {
       const run = 'run' in event ? state.runs.get(event.run) : undefined;
       if (run === undefined) continue;
       if (event.type === 'runSubmitted' && command?.type !== 'adopt' && run.runId.endsWith(cell))
-        this.#accepted.set(run.runId, { cell, index: entry.index });
+        this.#accepted.set(run.runId, { cell, index: entry.index, number: run.number });
       const success = { cell, index: entry.index, runId: run.runId, requestKey: run.requestKey };
       if (event.type === 'runFinal' && run.phase === 'succeeded') this.#successes.push(success);
       const module = event.type === 'module' ? run.modules[event.module] : undefined;
@@ -123,13 +125,13 @@ export class MergeChecker implements Checker {
   /** Whether `run` came first: in a log that has accepted one of the two, or else by the times shown. */
   #isOlder({ cellId, lineage }: CellState, run: RunRecord, other: RunRecord): boolean {
     const [one, two] = [this.#accepted.get(run.runId), this.#accepted.get(other.runId)];
-    if (one !== undefined && one.cell === two?.cell) return one.index < two.index;
-    const isOwn = (at: Position | undefined): at is Position =>
+    if (one !== undefined && one.cell === two?.cell) return one.number < two.number;
+    const isOwn = (at: Acceptance | undefined): at is Acceptance =>
       at?.cell === cellId ||
       lineage.former.some(({ id, agreed }) => id === at?.cell && at.index <= agreed);
     // An expired run that a merge brings back has a new number, but this log had it earlier.
     const cameFirst =
-      (isOwn(one) ? one.index : run.number) < (isOwn(two) ? two.index : other.number);
+      (isOwn(one) ? one.number : run.number) < (isOwn(two) ? two.number : other.number);
     // A run that this log accepted is newer than all runs that it already had.
     return isOwn(cameFirst ? two : one) ? cameFirst : run.submittedAt < other.submittedAt;
   }

@@ -11,6 +11,7 @@ import {
 } from '../../src/core/cell/state/state.ts';
 import type { RunId } from '../../src/core/lib/ids.ts';
 import type { Applied } from './checker.ts';
+import { commandsIn } from '../../src/core/cell/batches/commands.ts';
 
 /** Whether a run has neither ended nor begun to clean up after a cancel. */
 export function continues(run: RunRecord): boolean {
@@ -40,4 +41,10 @@ export function newClaims(state: CellState, { command, events }: Applied): Modul
       ? (state.runs.get(event.run)?.modules[event.module] ?? [])
       : [],
   );
+}
+
+/** Returns the command of an entry with its reply, or those of each job if it is a batch. */
+export function requestsOf({ command, reply }: Applied): Pick<Applied, 'command' | 'reply'>[] {
+  if (command === undefined || reply?.type !== 'jobs') return [{ command, reply }];
+  return commandsIn(command).map((job, at) => ({ command: job, reply: reply.replies[at] }));
 }

@@ -6,6 +6,7 @@
  */
 import type { RunId } from '../../src/core/lib/ids.ts';
 import type { Applied, Checker, NodeView, Report } from './checker.ts';
+import { requestsOf } from './observed.ts';
 
 export class RequestChecker implements Checker {
   readonly #report: Report;
@@ -22,7 +23,11 @@ export class RequestChecker implements Checker {
     this.#report = report;
   }
 
-  applied({ node, cell, command, reply, first, inherited = [] }: Applied): void {
+  applied(applied: Applied): void {
+    for (const request of requestsOf(applied)) this.#requested({ ...applied, ...request });
+  }
+
+  #requested({ node, cell, command, reply, first, inherited = [] }: Applied): void {
     for (const { requestKey, runId } of inherited)
       this.#imported.add(`${cell} ${requestKey} ${runId}`);
     if (command?.type === 'adopt') this.#importers.add(cell);

@@ -103,6 +103,7 @@ import { claimsAhead } from '../scenarios/scheduling/claims-ahead.ts';
 import { usersShareSlots } from '../scenarios/scheduling/users-share-slots.ts';
 import { historySurvives } from '../scenarios/history/history-survives.ts';
 import { crashingModule } from '../scenarios/scheduling/crashing-module.ts';
+import { batchesApart } from '../scenarios/stored-jobs/batches-apart.ts';
 import { storedJobsFailover } from '../scenarios/stored-jobs/stored-jobs-failover.ts';
 import { storedJobsApart } from '../scenarios/stored-jobs/stored-jobs-apart.ts';
 import { taskPausedApart } from '../scenarios/scheduling/task-paused-apart.ts';
@@ -157,6 +158,7 @@ export const cellDrills = {
   fullDiskStubs,
   outOfSpace,
   storedJobsFailover,
+  batchesApart,
   storedJobsApart,
   taskPausedApart,
   repairedApart,

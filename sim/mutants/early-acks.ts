@@ -4,7 +4,7 @@
  */
 import { runIdOf } from '../../src/core/cell/spec/run-id.ts';
 import type { Command } from '../../src/core/cell/spec/types.ts';
-import { runOfEntry, type CellId, type LogIndex, type Term } from '../../src/core/lib/ids.ts';
+import { type CellId, type LogIndex, type Term } from '../../src/core/lib/ids.ts';
 import { Proposals, type ProposalDone } from '../../src/runtime/member/proposals.ts';
 
 export const ackMutants = [
@@ -62,10 +62,9 @@ export class EarlyAcks extends Proposals {
     for (const [offset, done] of this.#appending.entries()) {
       if (done === undefined) continue;
       const index = first + offset;
-      const run = runOfEntry(index);
       this.#acknowledged(index, term);
-      const runId = runIdOf(this.#cell, run);
-      done({ reply: { type: 'run', run, runId, duplicate: false }, index });
+      const runId = runIdOf(this.#cell, index);
+      done({ reply: { type: 'run', run: index, runId, duplicate: false }, index });
     }
   }
 }

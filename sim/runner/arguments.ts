@@ -31,7 +31,7 @@ Random simulations:
   --file-lists         Include long lists of submitted files, whose copies are spread over nodes
   --rows               Add stages over a table to every run, with independent rows
   --stored-jobs        Start jobs of deployed tasks, with small windows
-  --slow-cpus          Include slow CPUs, and with --stored-jobs, large bursts of jobs
+  --slow-cpus          Include slow CPUs, and with --stored-jobs, large batches of jobs
   --triggers           Run only triggers, with drains, hanging jobs and long outages
   --basic              Omit awkward data and other later additions, as older regression seeds need
   --mutant NAME[,…]    Disable protocol rules, to verify that the checkers notice

@@ -111,6 +111,7 @@ import { jobsCorrectedClock } from './scheduling/jobs-corrected-clock.ts';
 import { jobsWrongClock } from './scheduling/jobs-wrong-clock.ts';
 import { jobsWrongClockApart } from './scheduling/jobs-wrong-clock-apart.ts';
 import { jobsFailover } from './scheduling/jobs-failover.ts';
+import { batchesApart } from './stored-jobs/batches-apart.ts';
 import { storedJobsFailover } from './stored-jobs/stored-jobs-failover.ts';
 import { cancelledJobsApart } from './stored-jobs/cancelled-jobs-apart.ts';
 import { storedJobsApart } from './stored-jobs/stored-jobs-apart.ts';
@@ -376,6 +377,7 @@ export const scenarios: readonly Scenario[] = [
   jobsWrongClock,
   jobsWrongClockApart,
   storedJobsFailover,
+  batchesApart,
   storedJobsApart,
   cancelledJobsApart,
   storedJobsMinority,

@@ -16,12 +16,16 @@ import { modulesOf } from './modules.ts';
 import type { SimNode } from '../sim-node.ts';
 import { commandOf, type Behaviour } from './behaviour.ts';
 import { bundledRun, uploadRunFiles } from './bundles.ts';
+import { batchesOf } from '../../src/runtime/client/job-batches.ts';
+import { encodedSpec } from '../../src/protocol/spec-codec.ts';
 
 export interface JobRequest extends SentJob {
   /** The ID of the trigger, and its version when the job was made. */
   readonly row: string;
   readonly version: string;
   readonly occasion: string;
+  /** Set for a job that brings the run of its task, and has no trigger. */
+  readonly submitted?: RunSpec;
 }
 
 /** Is called with the reply, or with the error that the node reports. */
@@ -76,14 +80,51 @@ export class JobClient {
     return { task, requestKey, settings, row: row.id, version: row.versions[0].id, occasion };
   }
 
+  /** Returns jobs as `skein.run` makes them. Only `startAll` sends these. */
+  newSubmissions(task: string, count: number): JobRequest[] {
+    const submitted = taskRun(task, { kind: 'ok', durationMs: 200 });
+    return Array.from({ length: count }, () => {
+      const input = String(++this.#serial);
+      const names = { task, requestKey: `job-${input}`, row: '', version: '', occasion: input };
+      return { ...names, settings: { input }, submitted };
+    });
+  }
+
+  /** Sends jobs of one task as a node sends those of one request. */
+  startAll(
+    node: SimNode,
+    all: readonly JobRequest[],
+    done: (job: JobRequest, ...answer: Parameters<Answered>) => void = () => {},
+  ): void {
+    const { jobs } = this.#cluster.checkers;
+    const alone = (job: JobRequest): void =>
+      this.start(node, job, (reply, error) => done(job, reply, error));
+    const sizeMax = node.incarnation?.runtime.batchSize() ?? 1;
+    const sent = all.map((one) => ({ occasion: one.occasion, job: one.settings, request: one }));
+    for (const batch of batchesOf(sent, sizeMax)) {
+      const requests = batch.map(({ request }) => request);
+      for (const job of requests) jobs.sent(job);
+      sendBatch(node, requests, (answer, error) => {
+        if (error?.code === 'VERSION_MISMATCH') return requests.forEach(alone);
+        for (const [position, job] of requests.entries()) {
+          const reply = answer?.type === 'jobs' ? answer.replies[position] : undefined;
+          if (reply?.type === 'run') jobs.answered(job, reply.runId);
+          done(job, reply, error);
+        }
+      });
+    }
+  }
+
   start(node: SimNode, job: JobRequest, done: Answered = () => {}): void {
     const { jobs } = this.#cluster.checkers;
-    const { task: name, row, occasion, settings } = job;
-    const known = stateAt(node)
-      ?.tables.triggers.rows.get(name)
-      ?.find(({ id }) => id === row);
-    const version = known?.versions[0].id ?? job.version;
-    const fire = { name, row, version, kind: 'manual', occasion, spec: '', job: settings } as const;
+    const { occasion, settings } = job;
+    const fire = {
+      ...deploymentOf(node, job),
+      kind: 'manual',
+      occasion,
+      spec: '',
+      job: settings,
+    } as const;
     jobs.sent(job);
     send(node, { type: 'fire', ...fire }, (reply, error) => {
       if (reply?.type === 'run') jobs.answered(job, reply.runId);
@@ -120,6 +161,35 @@ export class JobClient {
   #newWrite(): string {
     return `jobs:${++this.#serial}`;
   }
+}
+
+function sendBatch(node: SimNode, requests: readonly JobRequest[], done: Answered): void {
+  const { submitted } = requests[0]!;
+  if (submitted === undefined) {
+    const jobs = requests.map(({ occasion, settings }) => ({ occasion, job: settings }));
+    return send(node, { type: 'fireJobs', ...deploymentOf(node, requests[0]!), jobs }, done);
+  }
+  const jobs = requests.map(({ requestKey, settings }) => ({ requestKey, job: settings }));
+  const { incarnation } = node;
+  if (!uploadRunFiles(node, submitted)) return;
+  incarnation?.process.run(() =>
+    incarnation.runtime.submitJobs(
+      { type: 'submitJobs', jobs },
+      encodedSpec(submitted),
+      (error, reply) => done(reply, error),
+    ),
+  );
+}
+
+/** Names the trigger of a job, at the version that the node knows. */
+function deploymentOf(
+  node: SimNode,
+  { task: name, row, version }: JobRequest,
+): { readonly name: string; readonly row: string; readonly version: string } {
+  const known = stateAt(node)
+    ?.tables.triggers.rows.get(name)
+    ?.find(({ id }) => id === row);
+  return { name, row, version: known?.versions[0].id ?? version };
 }
 
 /** Returns the state of the cell that a node works for, if it has that log. */

@@ -4,7 +4,7 @@
  */
 import { runOfJob } from '../../src/core/cell/backlog/job-run.ts';
 import type { WindowSizes } from '../../src/core/cell/backlog/window.ts';
-import type { RunSpec } from '../../src/core/cell/spec/types.ts';
+import type { Reply, RunSpec } from '../../src/core/cell/spec/types.ts';
 import { isRunFinal, type CellState } from '../../src/core/cell/state/state.ts';
 import { waitOf, waitsOf } from '../../src/core/cell/waits/status.ts';
 import type { RunId } from '../../src/core/lib/ids.ts';
@@ -21,7 +21,7 @@ export interface StoredJobMix {
   readonly delayRate: number;
   /** Whether clients also cancel all waiting jobs of a task. */
   readonly cancelsTasks: boolean;
-  /** Set if some bursts are larger than a node admits at once. */
+  /** Set if bursts are sent in batches, and some are larger than a node admits at once. */
   readonly hasFloods?: true;
 }
 
@@ -128,23 +128,29 @@ export class StoredJobs {
     const isFlood = this.#mix.hasFloods === true && random.chance(FLOOD_RATE);
     const openMax = isFlood ? FLOOD_JOBS : OPEN_MAX;
     const count = isFlood ? FLOOD_JOBS : random.int(1, BURST_MAX);
+    const batched: JobRequest[] = [];
     for (let left = count; left > 0 && this.#open.size < openMax; left--) {
       const job = this.#client.newJob(node, task, this.#drawOptions(task));
       if (job === undefined) return this.#client.deploy(node, this.#drawTask(task));
       this.#open.add(job);
-      this.#sendUntilAnswered(node, job);
+      if (this.#mix.hasFloods) batched.push(job);
+      else this.#sendUntilAnswered(node, [job]);
       if (random.chance(0.15)) this.#client.start(this.#anyNode(), job);
     }
+    if (batched.length > 0) this.#sendUntilAnswered(node, batched);
   }
 
-  #sendUntilAnswered(node: SimNode, job: JobRequest): void {
-    this.#client.start(node, job, (reply) => {
+  #sendUntilAnswered(node: SimNode, jobs: readonly JobRequest[]): void {
+    const answered = (job: JobRequest, reply?: Reply): void => {
       if (reply === undefined || !this.#open.delete(job)) return;
       if (reply.type === 'run') this.#thinkAgain(job, reply.runId);
-    });
+    };
+    if (jobs.length > 1) this.#client.startAll(node, jobs, answered);
+    else this.#client.start(node, jobs[0]!, (reply) => answered(jobs[0]!, reply));
     this.#after(ANSWER_TIMEOUT_MS, () => {
       const next = this.#cluster.nodes[(node.index + 1) % this.#cluster.nodes.length]!;
-      if (this.#open.has(job)) this.#sendUntilAnswered(next, job);
+      const open = jobs.filter((job) => this.#open.has(job));
+      if (open.length > 0) this.#sendUntilAnswered(next, open);
     });
   }
 

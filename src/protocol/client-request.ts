@@ -3,7 +3,7 @@ import { commands, type CommandRow } from '../core/cell/spec/commands.ts';
 import { struct, type Fields, type UnionShape, type Variant } from '../records/shape.ts';
 
 /** The leader sets these fields of a command, so a request does not have them. */
-const LEADER_FIELDS = ['now', 'wall', 'legacyKeys'] as const;
+const LEADER_FIELDS = ['now', 'wall', 'legacyKeys', 'shift'] as const;
 
 type Rows = typeof commands;
 
@@ -40,3 +40,9 @@ export const clientRequest: UnionShape<ClientRequest> = {
   kind: 'union',
   variants: Object.fromEntries(rows.map(({ name, fields }) => [name, struct(fields)])),
 };
+
+/** Returns the request keys of the runs that a client submits. A trigger derives its own. */
+export function requestKeysOf(request: ClientRequest): string[] {
+  if (request.type === 'submitJobs') return request.jobs.map(({ requestKey }) => requestKey);
+  return 'requestKey' in request ? [request.requestKey] : [];
+}

@@ -681,7 +681,19 @@ export type { ClientRequest };
  */
 export type WriteRequest = Exclude<
   ClientRequest,
-  { type: 'submit' | 'rerun' | 'adopt' | 'fire' | 'upload' | 'delivered' | 'revisions' | 'build' }
+  {
+    type:
+      | 'submit'
+      | 'rerun'
+      | 'adopt'
+      | 'fire'
+      | 'fireJobs'
+      | 'submitJobs'
+      | 'upload'
+      | 'delivered'
+      | 'revisions'
+      | 'build';
+  }
 >;
 export type WorkMessage = Infer<typeof workMessage>;
 export type BulkMessage = Infer<typeof bulkMessage>;

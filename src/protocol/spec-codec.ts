@@ -44,10 +44,11 @@ import { SlicedReader } from './encoding/sliced-reader.ts';
 import { SlicedWriter } from './encoding/sliced-writer.ts';
 import { isTaskModule } from '../core/cell/spec/task-modules.ts';
 import { isSoundShare } from '../core/cell/spec/shares/share-files.ts';
-import { TaskSpecs } from './task-specs.ts';
+import { TaskSpecs, type OwnField } from './task-specs.ts';
 import { readValues, valuesFields } from './values-codec.ts';
 import { CborCursor } from './encoding/wire-cbor.ts';
 import { containsMarkBytes } from '../core/lib/byte-order-mark.ts';
+import { runOccasion, runTrigger } from '../records/automation/trigger.ts';
 
 const template = codecOf(moduleTemplate);
 const restCodec = codecOf(runRest);
@@ -57,8 +58,20 @@ const REST_FIELDS_MAX = Object.keys(runRest.fields).length;
 export const capabilitiesCodec = codecOf(nodeCapabilities);
 
 const encodedSpecs = new WeakMap<RunSpec, Uint8Array>();
-const encodedTasks = new TaskSpecs();
+const encodedTasks = new TaskSpecs([
+  ownField('trigger', codecOf(runTrigger)),
+  ownField('occasion', codecOf(runOccasion)),
+]);
 const decodedTasks = new TaskSpecs();
+
+function ownField<Name extends 'trigger' | 'occasion'>(
+  name: Name,
+  codec: { fields(value: NonNullable<RunSpec[Name]>): unknown[] },
+): OwnField {
+  const position = MAIN_FIELDS + Object.keys(runRest.fields).indexOf(name);
+  // A trailing field that is present is a list of one.
+  return { name, position, write: (spec) => [codec.fields(spec[name]!)] };
+}
 
 /** Encoding one module costs 40 steps of the `Slice` work budget. */
 const MODULE_STEPS = 40;

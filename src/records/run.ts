@@ -288,9 +288,12 @@ export type RunRest = Infer<typeof runRest>;
 
 /** Returns only the `runRest` fields from an object that may have others. */
 export function restOf(run: RunRest): RunRest {
-  const names = Object.keys(runRest.fields) as (keyof RunRest)[];
-  const given = names.filter((name) => run[name] !== undefined);
-  return Object.fromEntries(given.map((name) => [name, run[name]]));
+  const rest: Record<string, unknown> = {};
+  for (const name in run) {
+    const value = run[name as keyof RunRest];
+    if (value !== undefined && Object.hasOwn(runRest.fields, name)) rest[name] = value;
+  }
+  return rest as RunRest;
 }
 
 /**

@@ -825,6 +825,21 @@ export class NodeRuntime {
     this.gather(spec, gathered, awaited);
   }
 
+  /** Submits several jobs of the task whose run is `spec`. Its files must have been gathered. */
+  submitJobs(
+    request: Extract<ClientRequest, { type: 'submitJobs' }>,
+    spec: EncodedSpec,
+    done: GatewayDone<Reply>,
+    isAbandoned?: IsAbandoned,
+  ): void {
+    this.#gateway.submitJobs(request, spec, WRITE_TIMEOUT_MS, done, isAbandoned);
+  }
+
+  /** Returns the number of jobs that a batch may have now. */
+  batchSize(): number {
+    return this.#gateway.batchSize();
+  }
+
   /** Stores the files of a run on this node, and those of a task on a second node too. */
   gather(
     spec: RunSpec | EncodedSpec,

@@ -9,6 +9,9 @@ import { decodeSpec, encodeSpec } from '../../src/protocol/spec-codec.ts';
 import { module, spec, TestCell } from '../core/cell/support/cells.ts';
 import { copyOf, goOn, handOver } from '../core/cell/support/halves.ts';
 import { byTier } from '../support/tiers.ts';
+import { withJobSettings } from '../../src/core/cell/spec/job-settings.ts';
+import { workOfChanges } from '../../src/core/cell/occasions/subject.ts';
+import { firedRun } from '../../src/core/cell/occasions/fired-run.ts';
 
 function taskWith(env: Record<string, string>): RunSpec {
   const action = {
@@ -72,6 +75,22 @@ test('the runs of a task share their modules', () => {
     decodeSpec(encodeSpec({ ...base, params: { input } })),
   );
   assert.equal(first!.modules, second!.modules);
+});
+
+test('the jobs of a trigger have the bytes that each would have alone', () => {
+  const firing = { name: 'mail', trigger: 't', version: { id: 'v', count: 1 }, queued: false };
+  const jobs = ['1', 'é'.repeat(200), '\ufeffx'].flatMap((input, at) =>
+    [{ input }, { input, unique: input }, {}].map((settings) => {
+      const given = withJobSettings(base, settings);
+      const own = { occasion: input, time: 1000 ** at, work: workOfChanges(given, base) };
+      return firedRun(given, { ...firing, ...own, kind: 'manual' });
+    }),
+  );
+  for (const first of jobs)
+    for (const job of jobs) {
+      encodeSpec({ ...first });
+      assert.deepEqual(encodeSpec({ ...job }), encodeSpec(structuredClone(job)));
+    }
 });
 
 test('an earlier run changes neither the bytes of a run, nor its spec, nor the state [both]', () => {

@@ -75,6 +75,7 @@ const SLOW: ReadonlySet<string> = new Set([
   'jobs-wrong-clock-apart',
   'jobs-unique',
   'stored-jobs-failover',
+  'batches-apart',
   'stored-jobs-apart',
   'stored-jobs-minority',
   'stored-jobs-mid-merge',

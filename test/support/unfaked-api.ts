@@ -43,6 +43,7 @@ const neutral = {
   lacksMajority: () => false,
   partitionWarning: () => undefined,
   reportUpload: async () => undefined,
+  submitJobs: async (_spec: unknown, jobs: readonly unknown[]) => jobs.map(() => undefined),
   streamingCapacity: async () => undefined,
   backfills: emptyGroup(),
   notifications: emptyGroup(),

@@ -20,7 +20,7 @@ import { firstThatApplies } from '../exemptions.ts';
 import { positionOf, type Knowledge, type Position } from '../merge/knowledge.ts';
 import type { RemovalChecker } from '../merge/removals.ts';
 import type { StoredLog } from '../merge/restores.ts';
-import { idsOf, newClaims } from '../observed.ts';
+import { idsOf, newClaims, requestsOf } from '../observed.ts';
 
 export interface SentJob {
   readonly task: string;
@@ -62,6 +62,11 @@ interface Job extends SentJob {
 
 export function inputOf({ input }: Execution['params']): string {
   return typeof input === 'string' ? input : '';
+}
+
+function inputOfCommand(command: Applied['command']): string {
+  if (command?.type === 'fire') return command.job?.input ?? '';
+  return command?.type === 'submit' ? inputOf(command.spec.params) : '';
 }
 
 /** Whether a state knows that a job has been removed, and has no copy of it. */
@@ -177,7 +182,7 @@ export class JobChecker implements Checker, LedgerWatcher {
   }
 
   applied(applied: Applied): void {
-    const { node, cell, command, reply, events, first } = applied;
+    const { node, cell, command, events, first } = applied;
     const state = node.replica?.state;
     if (state === undefined || this.#jobs.size === 0) return;
     this.#hasDroppedKeys ||= command?.type === 'cancelJobs' && state.level < KEY_KEEPING_LEVEL;
@@ -186,21 +191,10 @@ export class JobChecker implements Checker, LedgerWatcher {
       const job = event.type === 'runFinal' && this.#jobOf(state.runs.get(event.run));
       if (job) job.hasFailed ||= event.phase === 'failed';
     }
-    const accepted = command?.type === 'fire' && this.#jobs.get(command.job?.input ?? '');
-    if (reply?.type === 'run' && command?.type !== 'adopt') {
-      const owner = this.#byId.get(reply.runId);
-      if (accepted && state.requests.get(accepted.requestKey)?.isJoined)
-        accepted.joinedIds.add(reply.runId);
-      else if (this.#hasRestored && !reply.duplicate && owner !== accepted)
-        owner?.reissuedIds.add(reply.runId);
-    }
+    for (const request of requestsOf(applied)) this.#requested(state, { ...applied, ...request });
     if (!first) return;
     this.#cells.add(cell);
     const position = positionOf(applied);
-    if (accepted && reply?.type === 'run' && !reply.duplicate) {
-      this.stored += Number(!state.runs.has(reply.run));
-      this.#accepted(accepted, { ...position, runId: reply.runId });
-    }
     for (const event of events) {
       if (event.type === 'jobDropped' && event.why === 'cancelled')
         this.#byId.get(event.runId)?.drops.push({ ...position, runId: event.runId });
@@ -208,6 +202,20 @@ export class JobChecker implements Checker, LedgerWatcher {
         this.#jobOf(state.runs.get(event.run))?.successes.push({ ...position, runId: event.runId });
     }
     for (const { run } of newClaims(state, applied)) this.#claimed(cell, state, run);
+  }
+
+  #requested(state: CellState, applied: Applied): void {
+    const { command, reply, first } = applied;
+    if (reply?.type !== 'run' || command?.type === 'adopt') return;
+    const accepted = this.#jobs.get(inputOfCommand(command));
+    const owner = this.#byId.get(reply.runId);
+    if (accepted && state.requests.get(accepted.requestKey)?.isJoined)
+      accepted.joinedIds.add(reply.runId);
+    else if (this.#hasRestored && !reply.duplicate && owner !== accepted)
+      owner?.reissuedIds.add(reply.runId);
+    if (!first || accepted === undefined || reply.duplicate) return;
+    this.stored += Number(!state.runs.has(reply.run));
+    this.#accepted(accepted, { ...positionOf(applied), runId: reply.runId });
   }
 
   #jobOf(run: RunRecord | undefined): Job | undefined {

@@ -52,7 +52,7 @@ export class SecretLimitChecker implements Checker {
   #submitted(state: CellState, run: RunRecord, type: string): void {
     const { name = '' } = run.spec.trigger ?? {};
     const row = state.tables.triggers.rows.get(name)?.find(({ id }) => run.requestKey.includes(id));
-    const isFired = type === 'fire' || type === 'backfillStep';
+    const isFired = type === 'fire' || type === 'fireJobs' || type === 'backfillStep';
     const isTrusted = isFired
       ? row !== undefined && triggerValueOf(row.versions[0]).byAdmin === true
       : type === 'rerun' && this.#triggers.has(run.rerunOfId);

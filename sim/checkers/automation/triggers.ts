@@ -38,7 +38,7 @@ import { periodOf } from '../../ports/schedule.ts';
 import type { Applied, Checker, NodeView, ReplicaView, Report } from '../checker.ts';
 import type { LogListener, Logs, LogTrack } from '../consensus/logs.ts';
 import type { Confirmations, Success } from '../merge/confirmations.ts';
-import { waitsForAnotherCell } from '../observed.ts';
+import { requestsOf, waitsForAnotherCell } from '../observed.ts';
 import { firstThatApplies } from '../exemptions.ts';
 import { KEPT_REASON } from './deliveries.ts';
 
@@ -88,15 +88,18 @@ export class TriggerChecker implements Checker, LogListener {
     else writes.delete(index);
   }
 
-  applied({ node, cell, entry, command, reply, events, first, inherited }: Applied): void {
+  applied(applied: Applied): void {
+    const { node, cell, entry, command, reply, events, first, inherited } = applied;
     const state = node.replica?.state;
     if (!first || state === undefined) return;
     if (inherited !== undefined && command?.type !== 'adopt') this.#tookOver(node, state);
     if (command === undefined) return;
-    if (command.type === 'trigger' || command.type === 'fire') this.#noteClock(command.wall);
+    if (command.type === 'trigger' || command.type === 'fire' || command.type === 'fireJobs')
+      this.#noteClock(command.wall);
     if (command.type === 'trigger' && reply?.type === 'ok') this.#written(state, command);
-    if (command.type === 'fire' && reply?.type === 'run' && !reply.duplicate)
-      this.#started(state, command, state.runs.get(reply.run));
+    for (const { command: fire, reply: answer } of requestsOf(applied))
+      if (fire?.type === 'fire' && answer?.type === 'run' && !answer.duplicate)
+        this.#started(state, fire, state.runs.get(answer.run));
     for (const event of events) {
       if (event.type !== 'module') continue;
       const module = state.runs.get(event.run)?.modules[event.module];

@@ -15,7 +15,7 @@ import {
 } from '../../../src/core/cell/state/state.ts';
 import type { RunNumber } from '../../../src/core/lib/ids.ts';
 import type { Applied, Checker, Report } from '../checker.ts';
-import { continues, gaveWay, newClaims } from '../observed.ts';
+import { requestsOf, continues, gaveWay, newClaims } from '../observed.ts';
 import type { Knowledge } from './knowledge.ts';
 
 export class DuplicateChecker implements Checker {
@@ -32,7 +32,7 @@ export class DuplicateChecker implements Checker {
   }
 
   applied(applied: Applied): void {
-    const { node, cell, reply, first } = applied;
+    const { node, cell, first } = applied;
     const state = node.replica?.state;
     if (!first || state === undefined) return;
     for (const run of this.#knowledge.affected) {
@@ -46,7 +46,11 @@ export class DuplicateChecker implements Checker {
         this.#report('S107', `run ${runId} was cancelled for a duplicate that had not ended`);
       const all = this.#runsOf(state, run);
       if (all.length < 2) continue;
-      if (reply?.type === 'run' && !reply.duplicate && reply.run === number)
+      if (
+        requestsOf(applied).some(
+          ({ reply }) => reply?.type === 'run' && !reply.duplicate && reply.run === number,
+        )
+      )
         this.#report('S21', `run ${runId} was created although request ${requestKey} had a run`);
       if (all.some(({ phase }) => phase === 'succeeded') && all.some(continues))
         this.#report('S21', `request ${requestKey} has both a succeeded and a live run`);

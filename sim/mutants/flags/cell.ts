@@ -673,6 +673,21 @@ export const cellMutants = [
     breaks: 'A promotion of several jobs deletes the last record without making its run.',
   },
   {
+    name: 'job-of-batch-lost',
+    rule: 'batches of jobs',
+    breaks: 'The second job of a batch gets the answer of the first.',
+  },
+  {
+    name: 'job-of-batch-repeated',
+    rule: 'batches of jobs',
+    breaks: 'The keys of the jobs in a batch are not looked up.',
+  },
+  {
+    name: 'agreed-batch-renumbered',
+    rule: 'batches of jobs',
+    breaks: 'A takeover takes the agreed index for a run number, and so renames committed jobs.',
+  },
+  {
     name: 'stored-job-not-merged',
     rule: 'stored jobs: merges',
     breaks: 'A merge target acknowledges a stored job without importing it.',

@@ -72,6 +72,30 @@ export class Tasks {
     return { request, runId: runId! };
   }
 
+  newJobs(node: SimNode, name: string, count: number): JobRequest[] {
+    return Array.from({ length: count }, () => this.client.newJob(node, name)!);
+  }
+
+  /** Sends the jobs of one task in batches. */
+  sendAll(node: SimNode, requests: readonly JobRequest[]): StartedJob[] {
+    const ids = new Map<JobRequest, RunId>();
+    this.client.startAll(node, requests, (request, reply) => {
+      if (reply?.type === 'run') ids.set(request, reply.runId);
+    });
+    this.#scene.until('the jobs are accepted', () => ids.size === requests.length, 30_000);
+    const areDistinct = new Set(ids.values()).size === ids.size;
+    this.#scene.demand('S260', areDistinct, 'two jobs of a batch have the same ID');
+    return requests.map((request) => ({ request, runId: ids.get(request)! }));
+  }
+
+  demandSameIdsTogether(node: SimNode, jobs: readonly StartedJob[]): void {
+    const requests = jobs.map(({ request }) => request);
+    for (const [at, { runId }] of this.sendAll(node, requests).entries()) {
+      const first = jobs[at]!.runId;
+      this.#scene.demand('S261', runId === first, `job ${first} was accepted again as ${runId}`);
+    }
+  }
+
   demandStored(node: SimNode, countMin: number): void {
     const { size } = this.#scene.replica(node).state.backlog;
     this.#scene.demand('script', size >= countMin, `${node.name} has only ${size} stored jobs`);

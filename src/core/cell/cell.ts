@@ -29,7 +29,13 @@ import { addAbsent, divergedCellRules } from './rules/partitions/diverged-cells.
 import { reuse } from './rules/reuse/reuse.ts';
 import { sessionExpire, sessionOpen } from './rules/sessions.ts';
 import { timeAfter, type CellState } from './state/state.ts';
-import { prepareSubmit, submit, submitPart, type PreparedRun } from './rules/submit.ts';
+import {
+  prepareSubmit,
+  submit,
+  submitAtOnce,
+  submitPart,
+  type PreparedRun,
+} from './rules/submit.ts';
 import type { Command } from './spec/types.ts';
 import { applyOnce } from './state/requests/writes.ts';
 import { advanceWaits } from './answers/advance.ts';
@@ -49,6 +55,9 @@ import { streamRules } from './rules/streams/commands.ts';
 import { applyPromoted, backlogRules } from './rules/backlog/promote.ts';
 import { cancelJobs } from './rules/backlog/cancel.ts';
 import { markEarlierFailures } from './rules/failed-jobs.ts';
+import { applyEach } from './batches/apply.ts';
+import { submitsOf } from './batches/commands.ts';
+import { raiseShift } from './batches/numbers.ts';
 
 export type { Applied } from './spec/reply.ts';
 export type { CellState } from './state/state.ts';
@@ -162,6 +171,7 @@ const rules: { readonly [Type in Founded]: Rule<Type> } = {
   submit: (state, command, _index, prepared) => submit(state, command, prepared),
   rerun: (state, command, _index, prepared) => submit(state, command, prepared),
   submitPart: (state, command, _index, prepared) => submitPart(state, command, prepared),
+  submitJobs: (state, command) => applyEach(state, submitsOf(command), submitAtOnce),
   claimBatch: (state, command, index) => claimBatch(state, index, command),
   hedgeBatch: (state, { claims }, index) => hedgeBatch(state, index, claims),
   start,
@@ -195,6 +205,7 @@ function applyFounded(
   command: CommandOf<Founded>,
   prepared: PreparedRun | undefined,
 ): Applied {
+  if ('shift' in command) raiseShift(state, command.shift ?? 0);
   const rule = rules[command.type] as Rule<Founded>;
   return rule(state, command, index, prepared);
 }

@@ -4,7 +4,7 @@
  * cells continue, and merge later. See src/runtime/takeover/DESIGN.md.
  */
 import { assert } from '../lib/assert.ts';
-import { runOfEntry, type CellId, type LogIndex, type NodeId } from '../lib/ids.ts';
+import { type RunNumber, type CellId, type LogIndex, type NodeId } from '../lib/ids.ts';
 import { mutant } from '../lib/mutants.ts';
 import { skip } from './cell.ts';
 import { leapFences } from './merge/fences.ts';
@@ -22,11 +22,14 @@ import { isRunFinal, type CellState, type RunRecord, type Writable } from './sta
 import { rankDuplicatesAgain } from './rules/requests/duplicates.ts';
 import { doubtedCells, noteSeen } from './state/backlog/seen.ts';
 import { markEarlierFailures } from './rules/failed-jobs.ts';
+import { lastNumber, lastNumberAt } from './batches/numbers.ts';
 
 export interface Succession {
   readonly cellId: CellId;
   /** The last entry that is known to be committed. */
   readonly agreed: LogIndex;
+  /** The last run number of that entry. It is needed if many batches have followed it. */
+  readonly agreedRun?: RunNumber;
   /** The nodes that could lead the old cell, excluding the node that is taking over. */
   readonly absent: readonly NodeId[];
   /** Whether the successor leaves the existing runs to the old cell instead of running them. */
@@ -61,17 +64,23 @@ export function succeed(state: CellState, succession: Succession): void {
   const { cellId: before, closedFor, lineage } = state;
   assert(before !== '', 'only an initialised cell can have a successor');
   forgetPredecessors(state);
+  const { agreedRun: exact = lastNumberAt(lineage.shifts, succession.agreed) } = succession;
+  const agreedRun = mutant(state.hooks, 'agreed-batch-renumbered')
+    ? lastNumberAt([], succession.agreed)
+    : exact;
   if (!mutant(state.hooks, 'uncertain-ids-kept'))
-    renameUncertain(state, succession.cellId, succession.agreed);
+    renameUncertain(state, succession.cellId, agreedRun);
   lineage.former.push({
     id: before,
     last: state.appliedIndex,
     agreed: succession.agreed,
+    lastRun: lastNumber(state),
+    agreedRun,
     ...(succession.isContradicted === true && { isContradicted: true }),
   });
   forgetAfter(lineage.terms, before, succession.agreed);
   if (succession.fork !== undefined) disownEntries(state, succession.cellId, succession.fork);
-  shareBacklog(state, before, succession.agreed);
+  shareBacklog(state, before, agreedRun);
   skip(state, state.appliedIndex + 1);
   state.cellId = succession.cellId;
   state.closedFor = '';
@@ -121,10 +130,10 @@ export function succeed(state: CellState, succession: Succession): void {
   rankDuplicatesAgain(state, []);
 }
 
-function shareBacklog(state: CellState, predecessor: CellId, agreed: LogIndex): void {
+function shareBacklog(state: CellState, predecessor: CellId, agreed: RunNumber): void {
   const { backlog } = state;
   if (!backlog.isUsed) return;
   backlog.share();
-  noteSeen(state, { cell: predecessor, number: runOfEntry(agreed) });
+  noteSeen(state, { cell: predecessor, number: agreed });
   for (const cell of doubtedCells(state)) backlog.seen.delete(cell);
 }

@@ -26,7 +26,7 @@ export type Term = number & { readonly brand?: 'Term' };
 export type LogIndex = number & { readonly brand?: 'LogIndex' };
 /** A session ID: the log index of the `sessionOpen` entry that opened the session. */
 export type SessionId = number & { readonly brand?: 'SessionId' };
-/** A run's number within its cell: the log index of the entry that created the run. */
+/** A run's number within its cell: see src/core/cell/batches/DESIGN.md. */
 export type RunNumber = number & { readonly brand?: 'RunNumber' };
 /**
  * A fencing token, computed as `claimBatchIndex * CLAIMS_PER_BATCH_MAX + position`. It strictly
@@ -60,11 +60,6 @@ export function isMemberOf(member: MemberId, node: NodeId): boolean {
 
 /** Returns the ID of the session opened by the `sessionOpen` entry at this index. */
 export function sessionOfEntry(index: LogIndex): SessionId {
-  return index as number;
-}
-
-/** Returns the number of the run created by the `submit` or `rerun` entry at this index. */
-export function runOfEntry(index: LogIndex): RunNumber {
   return index as number;
 }
 

@@ -7,8 +7,9 @@ import { specProblem } from '../cell/spec/run-spec.ts';
 import type { CellState, RunRecord } from '../cell/state/state.ts';
 import { setStarter } from '../cell/state/users/user.ts';
 import type { ClaimItem, Command } from '../cell/spec/types.ts';
-import { runOfEntry, type LogIndex, type RunNumber } from '../lib/ids.ts';
+import { type LogIndex, type RunNumber } from '../lib/ids.ts';
 import type { Holding, Unapplied } from './unapplied.ts';
+import { numberOfEntry } from '../cell/batches/numbers.ts';
 
 /**
  * A run with more modules than this gets no claims until its Submit is applied. Claiming early
@@ -23,7 +24,7 @@ const FORESEEN_MODULES_MAX = 64;
  */
 export function predictedRun(
   state: CellState,
-  { spec, requestKey, now, by }: Extract<Command, { type: 'submit' }>,
+  { spec, requestKey, now, by, shift }: Extract<Command, { type: 'submit' }>,
   index: LogIndex,
 ): RunRecord | undefined {
   if (
@@ -35,7 +36,7 @@ export function predictedRun(
     specProblem(spec) !== undefined
   )
     return undefined;
-  const number = runOfEntry(index);
+  const number = numberOfEntry(state, index, { shift });
   const run = newRun({ cell: state.cellId, number }, number, spec, requestKey, now, index);
   if (by !== undefined) setStarter(run, by, '');
   return run;

@@ -3,7 +3,7 @@ import * as z from 'zod';
 import { anyRequires } from '../../core/cell/spec/matching.ts';
 import { TASK_EXPORT } from '../../core/cell/spec/task-modules.ts';
 import { jobFields } from '../../pipeline/jobs/job-fields.ts';
-import { withJobOptions } from '../../pipeline/jobs/with-job-options.ts';
+import { jobSettingsOf, withJobOptions } from '../../pipeline/jobs/with-job-options.ts';
 import { callerOf } from '../auth/guard.ts';
 import { operation } from '../server/operation.ts';
 import { CID_EXAMPLE, runSpecSchema } from '../server/schemas.ts';
@@ -12,7 +12,14 @@ import {
   batchAnswerSchema,
   jobsSchema,
   startJobs,
+  type JobStarter,
 } from '../submissions/job-batch.ts';
+import type { SubmitOptions } from '../../runtime/api.ts';
+import type { RunSpec } from '../../core/cell/spec/types.ts';
+import { isSkeinError } from '../../errors.ts';
+import { assert } from '../../core/lib/assert.ts';
+import type { RuntimeNodeApi } from '../../runtime/node-api.ts';
+import { isTemplate } from '../../core/cell/batches/templates.ts';
 
 const example = {
   spec: {
@@ -57,10 +64,37 @@ export const batchOperations = [
     status: 202,
     hasOwnRoute: true,
     handle: ({ api }, { body: { spec, jobs }, request, write }) =>
-      startJobs(request, spec, jobs, ({ requestKey, params, ...options }) => {
-        const plain = { ...spec, params: { ...spec.params, ...params } };
-        const run = withJobOptions(plain, jobFields(options), { name: spec.name, now: Date.now() });
-        return api.submit(run, { ...write, requestKey, by: callerOf(request).actor });
-      }),
+      startJobs(
+        request,
+        spec,
+        jobs,
+        starterOf(api, spec, { ...write, by: callerOf(request).actor }),
+      ),
   }),
 ];
+
+function starterOf(api: RuntimeNodeApi, spec: RunSpec, sender: SubmitOptions): JobStarter {
+  const start = { name: spec.name, now: Date.now() };
+  const isShareable = isTemplate(spec.modules);
+  return {
+    settingsOf({ params, ...options }) {
+      const settings = { ...params, ...jobSettingsOf(spec, jobFields(options), start) };
+      return isShareable && (params?.input?.isWellFormed() ?? true) ? settings : undefined;
+    },
+    async together(jobs) {
+      const outcomes = await api.submitJobs(spec, jobs, sender);
+      return outcomes.map((one) => {
+        if (one === undefined || isSkeinError(one)) return one;
+        assert(one.type === 'run', 'only a trigger skips a job');
+        return { runId: one.runId, duplicate: one.duplicate };
+      });
+    },
+    alone({ requestKey, params, ...options }) {
+      const plain = { ...spec, params: { ...spec.params, ...params } };
+      return api.submit(withJobOptions(plain, jobFields(options), start), {
+        ...sender,
+        requestKey,
+      });
+    },
+  };
+}

@@ -13,11 +13,14 @@ import { problemOf } from '../server/problem.ts';
 import { requestKeySchema } from '../server/schemas.ts';
 import { problemSchema } from '../views/common.ts';
 import { acceptedSchema, type AcceptedJson } from '../views/runs.ts';
+import type { JobSettings } from '../../records/automation/job-settings.ts';
 
-/** Starting a job costs this many steps of a turn's budget, and one more for so many characters. */
+/** Checking a job costs this many steps of a turn's budget. */
+const CHECK_STEPS = 20;
+/** Starting a job alone costs this many steps of a turn's budget, and one more for so many characters. */
 const JOB_STEPS = 300;
 const LENGTH_PER_STEP = 32;
-/** Each job writes its run to the log, so a batch of a large run must be short. */
+/** A job that starts alone writes its run to the log, so a batch of a large run must be short. */
 const BATCH_LENGTH_MAX = 16 * 1024 * 1024;
 
 export const jobOptionsShape = {
@@ -60,6 +63,26 @@ export const batchAnswerSchema = z.strictObject({
 export type BatchedJob = z.infer<typeof jobSchema>;
 export type BatchAnswerJson = z.infer<typeof batchAnswerSchema>;
 
+export type Started = Omit<AcceptedJson, 'status' | 'requestKey'>;
+
+/** How the jobs of one request start. */
+export interface JobStarter {
+  /**
+   * Checks a job, and returns what it adds to the run of its task.
+   * @returns undefined if its run must be compiled, so that it cannot share a log entry.
+   * @throws SkeinError if the job is refused
+   */
+  settingsOf(job: BatchedJob): JobSettings | undefined;
+  /** Returns the answer or error of each job, or undefined for one that must start alone. */
+  together(jobs: readonly CheckedJob[]): Promise<(Started | SkeinError | undefined)[]>;
+  alone(job: BatchedJob): Promise<Started>;
+}
+
+export interface CheckedJob {
+  readonly requestKey: string;
+  readonly job: JobSettings;
+}
+
 type Outcome = { readonly accepted: AcceptedJson } | { readonly error: unknown };
 
 export const BATCH_DESCRIPTION =
@@ -72,41 +95,83 @@ export const BATCH_DESCRIPTION =
 export async function startJobs(
   request: FastifyRequest,
   spec: RunSpec,
-  jobs: readonly BatchedJob[],
-  start: (job: BatchedJob) => Promise<Omit<AcceptedJson, 'status' | 'requestKey'>>,
+  given: readonly BatchedJob[],
+  starter: JobStarter,
 ): Promise<BatchAnswerJson> {
   if (submittedTaskOf(spec) === undefined || usesShares(spec))
     throw new SkeinError(
       'REQUEST_INVALID',
       `${spec.name} cannot be started in a batch, which takes only a task without files on a share`,
     );
+  const jobs = given.map((job) => ({ ...job, requestKey: job.requestKey.replaceAll('"', '') }));
   const { length } = JSON.stringify(spec);
   if (length * jobs.length > BATCH_LENGTH_MAX)
     throw new SkeinError(
       'REQUEST_TOO_LARGE',
       `${jobs.length} runs of ${length} characters exceed the ${BATCH_LENGTH_MAX} of a batch; send fewer at once`,
     );
-  const attempt = async (job: BatchedJob, position: number): Promise<Outcome> => {
-    const requestKey = job.requestKey.replaceAll('"', '');
-    try {
-      if (position > 0) countAgain(request);
-      const started = await start({ ...job, requestKey });
-      return { accepted: { ...started, requestKey, status: 'pending' } };
-    } catch (error) {
-      return { error };
-    }
-  };
-  const attempts: Promise<Outcome>[] = [];
-  // One job at a time waits for the budget, so that other batches and streams get their share.
+  await paced(jobs.length * CHECK_STEPS);
+  const checked = jobs.map((job, position) => check(request, starter, job, position));
+  const early = await startTogether(starter, jobs, checked);
+  const attempts: (Outcome | Promise<Outcome>)[] = [];
   for (const [position, job] of jobs.entries()) {
-    await paced(JOB_STEPS + length / LENGTH_PER_STEP);
-    attempts.push(attempt(job, position));
+    // One job at a time waits for the budget, so that other batches and streams get their share.
+    if (early[position] === undefined) await paced(JOB_STEPS + length / LENGTH_PER_STEP);
+    attempts.push(early[position] ?? startAlone(starter, job));
   }
   const outcomes = await Promise.all(attempts);
   const answers = outcomes.map(answerOf);
   // A client waits for a refused batch as a whole, but might send its refused jobs one by one.
   if (outcomes.every(mustWait)) throw outcomes[0]!.error;
   return { jobs: answers };
+}
+
+type Checked = { readonly settings: JobSettings | undefined } | { readonly error: unknown };
+
+function check(
+  request: FastifyRequest,
+  starter: JobStarter,
+  job: BatchedJob,
+  position: number,
+): Checked {
+  try {
+    if (position > 0) countAgain(request);
+    return { settings: starter.settingsOf(job) };
+  } catch (error) {
+    return { error };
+  }
+}
+
+/** Returns the outcome of each job, or undefined for one that is left to start alone. */
+async function startTogether(
+  starter: JobStarter,
+  jobs: readonly BatchedJob[],
+  checked: readonly Checked[],
+): Promise<(Outcome | undefined)[]> {
+  const valid = checked.flatMap((one, position) =>
+    'error' in one ? [] : { requestKey: jobs[position]!.requestKey, job: one.settings },
+  );
+  // `debounce` and `unique` depend on the order, so no job may overtake one that starts alone.
+  const canShare =
+    valid.length > 1 && valid.every((one): one is CheckedJob => one.job !== undefined);
+  const answers = (canShare ? await starter.together(valid) : []).values();
+  return checked.map((one, position) => {
+    if ('error' in one) return one;
+    const answer = answers.next().value;
+    return isSkeinError(answer) ? { error: answer } : answer && accepted(answer, jobs[position]!);
+  });
+}
+
+async function startAlone(starter: JobStarter, job: BatchedJob): Promise<Outcome> {
+  try {
+    return accepted(await starter.alone(job), job);
+  } catch (error) {
+    return { error };
+  }
+}
+
+function accepted(started: Started, { requestKey }: BatchedJob): Outcome {
+  return { accepted: { ...started, requestKey, status: 'pending' } };
 }
 
 function mustWait(outcome: Outcome): outcome is { readonly error: SkeinError } {

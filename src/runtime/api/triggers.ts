@@ -22,6 +22,7 @@ import type {
 } from '../../records/automation/trigger.ts';
 import type { ReadOptions, SubmitOptions, WriteOptions } from './requests.ts';
 import type { JobSettings } from '../../records/automation/job-settings.ts';
+import type { SkeinError } from '../../errors.ts';
 
 /** What a user defines about a trigger. `by` names that user. */
 export type TriggerDefinition = Omit<TriggerValue, 'spec' | 'byAdmin' | 'waiting'> & {
@@ -156,6 +157,14 @@ export interface FireRequest extends Pick<SubmitOptions, 'by' | 'isAbandoned'> {
   readonly withheld?: Withheld;
 }
 
+export interface JobsRequest extends Pick<
+  FireRequest,
+  'trigger' | 'version' | 'by' | 'isAbandoned'
+> {
+  /** `key` is the ID of the job's occasion. */
+  readonly jobs: readonly { readonly key: string; readonly job: JobSettings }[];
+}
+
 export interface FollowDefinition {
   readonly on: TriggerSettings & { readonly repository: RepositorySettings };
   readonly by: string;
@@ -237,6 +246,11 @@ export interface TriggerApi {
   remove(trigger: string, options?: WriteOptions): Promise<void>;
   /** Fires one occasion. Resolves once a quorum has stored the outcome. */
   fire(request: FireRequest): Promise<FireAnswer>;
+  /**
+   * Starts several jobs of a task, with as few log entries as possible.
+   * @returns The answer or the error of each job, or undefined if it must be fired alone.
+   */
+  fireJobs(request: JobsRequest): Promise<(FireAnswer | SkeinError | undefined)[]>;
   /** Adds or edits a trigger that follows a repository. Resolves once its baseline is recorded. */
   follow(
     name: string,

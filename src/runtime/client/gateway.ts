@@ -40,6 +40,7 @@ import type { WriteOptions } from '../api/requests.ts';
 import { parseJsonInSlices } from '../../core/lib/json-slices.ts';
 import { TURN_MS_MAX, type Slice } from '../../core/lib/slice.ts';
 import { requestProblem } from '../../protocol/read-back.ts';
+import { requestKeysOf } from '../../protocol/client-request.ts';
 
 /** The maximum size of a read response. It is enough for a run of 100,000 modules. */
 const ANSWER_BYTES_MAX = 256 * 1024 * 1024;
@@ -169,6 +170,22 @@ export class Gateway {
     );
   }
 
+  /** Submits several jobs of the task whose run is `spec`. */
+  submitJobs(
+    request: Extract<ClientRequest, { type: 'submitJobs' }>,
+    { name = '', bytes }: EncodedSpec,
+    timeoutMs: number,
+    done: GatewayDone<Reply>,
+    isAbandoned?: IsAbandoned,
+  ): void {
+    this.#write(request, { name, bytes }, timeoutMs, done, isAbandoned);
+  }
+
+  /** Returns the number of jobs that a batch may have now. */
+  batchSize(): number {
+    return this.#admission.batchSize();
+  }
+
   /** Returns a new request ID that is unique on this node. */
   newId(): number {
     return ++this.#id;
@@ -230,6 +247,7 @@ export class Gateway {
     const start: Start = {
       lane,
       batch: isAbandoned ?? request,
+      size: 'jobs' in request ? request.jobs.length : 1,
       send: () => this.#sendFirst(id!),
       refuse: (error) => void (this.#attempts.delete(id!) && done(error)),
       timeOut: () => this.#timeOut(id!),
@@ -249,9 +267,9 @@ export class Gateway {
     done: GatewayDone<Reply>,
     isAbandoned: IsAbandoned,
   ): NewAttempt {
-    const key = 'requestKey' in request ? request.requestKey : '';
+    const keys = requestKeysOf(request);
     const finish = (reply: Reply): void => {
-      this.#unanswered.answered(key);
+      for (const key of keys) this.#unanswered.answered(key);
       if (reply.type === 'error') done(new SkeinError(reply.code as ErrorCode, reply.message));
       else done(undefined, reply);
     };
@@ -267,7 +285,7 @@ export class Gateway {
           return true;
         }
         if (node !== this.#hooks.standIn()) {
-          if (key !== '') this.#unanswered.sent(key, cell);
+          for (const key of keys) this.#unanswered.sent(key, cell);
         } else if (node === this.#context.self) {
           this.#hooks.demandCell();
           return false;
@@ -339,10 +357,12 @@ export class Gateway {
       const isRenumbered = cell !== first || (wasCutOff && hooks.standIn() === '');
       if ('run' in request && isRenumbered && !mutant(init, 'number-outlives-cell'))
         return otherCell();
-      if (!('requestKey' in request) || mutant(init, 'unanswered-run-accepted-again'))
-        return undefined;
-      const earlier = this.#unanswered.cellOf(request.requestKey);
-      if (earlier === undefined || !hooks.leavesTo(earlier, request.requestKey)) return undefined;
+      if (mutant(init, 'unanswered-run-accepted-again')) return undefined;
+      const mayBeElsewhere = (key: string): boolean => {
+        const earlier = this.#unanswered.cellOf(key);
+        return earlier !== undefined && hooks.leavesTo(earlier, key);
+      };
+      if (!requestKeysOf(request).some(mayBeElsewhere)) return undefined;
       const spec = request.type === 'rerun' ? hooks.storedSpec(request.run) : bytes;
       return mayHaveEffects(spec) ? acceptedElsewhere() : undefined;
     };

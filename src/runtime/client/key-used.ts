@@ -8,9 +8,11 @@ import { wholeBytes } from '../../core/lib/patched-bytes.ts';
 import type { Slice } from '../../core/lib/slice.ts';
 import { isSkeinError } from '../../errors.ts';
 import type { ClientRequest } from '../../protocol/messages.ts';
-import { decodeSpecInSlices, encodeSpecInSlices } from '../../protocol/spec-codec.ts';
+import { decodeSpec, decodeSpecInSlices, encodeSpecInSlices } from '../../protocol/spec-codec.ts';
 import { isSameRun } from '../../upgrade/requests/same-run.ts';
 import { containsMarkBytes, withoutLeadingMarks } from '../../core/lib/byte-order-mark.ts';
+import { submittedJob } from '../../core/cell/batches/commands.ts';
+import type { RunNumber } from '../../core/lib/ids.ts';
 
 export const keyUsed: Extract<Reply, { type: 'error' }> = {
   type: 'error',
@@ -40,6 +42,25 @@ export function* matchesRequest(
   const asked = yield* decoded(bytes, slice);
   const made = yield* decoded(known, slice);
   return asked === undefined || made === undefined || (yield* isSameRun(asked, made, slice));
+}
+
+/** Refuses each job of a batch whose key belongs to a different run. */
+export function* withKeysChecked(
+  { jobs }: Extract<ClientRequest, { type: 'submitJobs' }>,
+  bytes: Uint8Array,
+  answer: Extract<Reply, { type: 'jobs' }>,
+  runOf: (number: RunNumber) => RunRecord | undefined,
+  slice: Slice,
+): Generator<undefined, Reply> {
+  const replies = [...answer.replies];
+  for (const [position, reply] of replies.entries()) {
+    if (reply.type !== 'run' || !reply.duplicate) continue;
+    const { requestKey, job } = jobs[position]!;
+    const asked = yield* encodeSpecInSlices(submittedJob(decodeSpec(bytes), job), slice);
+    if (!(yield* matchesRequest({ type: 'submit', requestKey }, asked, runOf(reply.run), slice)))
+      replies[position] = keyUsed;
+  }
+  return { type: 'jobs', replies };
 }
 
 function* decoded(bytes: Uint8Array, slice: Slice): Generator<undefined, RunSpec | undefined> {

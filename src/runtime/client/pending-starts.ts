@@ -44,6 +44,9 @@ export class PendingStarts {
 /** Returns the request key of the run that a user's request starts, if it starts one. */
 export function startKeyOf(request: ClientRequest): string | undefined {
   if (request.type === 'submit' || request.type === 'rerun') return request.requestKey;
+  // No request key has a space. Another batch with the same first job is appended afterwards.
+  if (request.type === 'submitJobs') return `jobs ${request.jobs[0]?.requestKey}`;
+  if (request.type === 'fireJobs') return `jobs ${request.row} ${request.jobs[0]?.occasion}`;
   if (request.type !== 'fire' || request.kind !== 'manual') return undefined;
   return occasionKey(request.row, request.kind, request.occasion);
 }

@@ -43,6 +43,23 @@ export function commandsOf(
       };
       return [{ ...request, now, wall: leader.wall(), ...clock, ...limit }];
     }
+    case 'fireJobs': {
+      const { row, name, by } = request;
+      const agreedWall = leader.agreedClock.now();
+      const jobs = request.jobs.map(({ occasion, job: given }) => {
+        const job = withAgreedDelay(given, agreedWall);
+        const storeFrom = leader.duties.named.promoter.storeFrom(row, name, job, by);
+        return { occasion: withoutLeadingMarks(occasion), job, storeFrom };
+      });
+      return [{ ...request, jobs, now, wall: leader.wall(), ...agreedWallField(leader) }];
+    }
+    case 'submitJobs': {
+      const jobs = request.jobs.map(({ requestKey, job }) => ({
+        requestKey: withoutLeadingMarks(requestKey),
+        job,
+      }));
+      return [{ ...request, jobs, now, spec: decodeSpec(bytes), ...agreedWallField(leader) }];
+    }
     case 'closed':
       return [{ ...request, type: 'rival', now, to: 'over' }];
     case 'removeRun':
@@ -80,8 +97,10 @@ function withAgreedDelay(job: JobSettings, agreedWall: number | undefined): JobS
 
 /** Whether a request is a delayed job whose due time the leader cannot tell yet. */
 export function awaitsClock(request: ClientRequest, bytes: Uint8Array, leader: Leader): boolean {
-  if (request.type !== 'fire' && request.type !== 'submit') return false;
   if (leader.agreedClock.now() !== undefined) return false;
+  if (request.type === 'fireJobs' || request.type === 'submitJobs')
+    return request.jobs.some(({ job }) => job.delayMs !== undefined);
+  if (request.type !== 'fire' && request.type !== 'submit') return false;
   if (request.type === 'fire') {
     const spec = request.spec === '' ? undefined : decodeStoredRun(request.spec);
     return request.job?.delayMs !== undefined || (spec !== undefined && hasDelay(spec));

@@ -4,10 +4,11 @@ import { jobChunk, keyChunks, remainingChunks } from '../../core/cell/merge/stor
 import { senderOf, type Sender } from '../../core/cell/merge/chunks.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import type { EncodedValue } from '../../core/lib/encoded-value.ts';
-import { runOfEntry, type LogIndex, type RunNumber } from '../../core/lib/ids.ts';
+import { type LogIndex, type RunNumber } from '../../core/lib/ids.ts';
 import { encodeSnapshotValue } from '../../protocol/snapshot-value-codec.ts';
 import { wait, type Flow } from '../flow.ts';
 import type { Replica } from '../member/replica.ts';
+import { lastNumberAt } from '../../core/cell/batches/numbers.ts';
 
 /** The limits on the number and total size of jobs in transit. */
 const IN_FLIGHT_MAX = 128;
@@ -31,8 +32,8 @@ export class JobSender {
   #keysUpTo: LogIndex = 0;
 
   /** Records that the target has the same entries up to this index. */
-  skipUpTo(index: LogIndex): void {
-    this.#sentUpTo = Math.max(this.#sentUpTo, runOfEntry(index));
+  skipUpTo(state: CellState, index: LogIndex): void {
+    this.#sentUpTo = Math.max(this.#sentUpTo, lastNumberAt(state.lineage.shifts, index));
     this.#keysUpTo = Math.max(this.#keysUpTo, index);
   }
 

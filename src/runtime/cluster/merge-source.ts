@@ -240,7 +240,7 @@ export class MergeSource {
       ),
     );
     const common = commonIndex(state, target);
-    if (isAccepted === true) jobs.skipUpTo(common);
+    if (isAccepted === true) jobs.skipUpTo(state, common);
     if (isAccepted === 'needs all')
       return yield* this.#send(cell, target.id, HEADER_KEYS.allRuns, bytes);
     for (const { number, revision } of state.runs.values())

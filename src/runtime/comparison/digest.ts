@@ -73,6 +73,7 @@ export class StateDigests {
 
   receive(from: NodeId, request: Request): void {
     this.#pending = { ...request, from };
+    this.#replica()?.preparer.catchUp(() => undefined);
     this.answerIfDue();
   }
 
@@ -87,7 +88,7 @@ export class StateDigests {
 
     const context = this.#context;
     const build = `${context.init.version} ${context.level}`;
-    replica.capture(({ meta, sections }) => {
+    replica.captureNow(({ meta, sections }) => {
       // A large entry or a leader's snapshot may have been applied before the capture began.
       const reply = { cell, member: replica.self, index: meta.index, build };
       inTurns(

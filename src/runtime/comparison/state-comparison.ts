@@ -141,6 +141,7 @@ export class StateComparison implements Duty {
     this.#checks = 0;
     this.#postponements = 0;
     this.#attempts += 1;
+    if (this.#replica.preparer.isBehind) yield* this.#letMembersCatchUp();
     let index = Infinity;
     while (raft.lastIndex < index) {
       const before = raft.lastIndex;
@@ -153,6 +154,14 @@ export class StateComparison implements Duty {
         this.#context.sendWork(node, { type: 'askDigest', cell, index });
     }
     return this.#checkMs;
+  }
+
+  /** A request makes a member encode the runs of a burst, even if it never reaches the index. */
+  *#letMembersCatchUp(): Flow {
+    const { cell, preparer } = this.#replica;
+    for (const { node } of this.#reachableMembers())
+      this.#context.sendWork(node, { type: 'askDigest', cell, index: Number.MAX_SAFE_INTEGER });
+    yield* wait((done) => preparer.catchUp(done));
   }
 
   /** Records the verdicts. A member that could not be compared keeps its earlier one. */

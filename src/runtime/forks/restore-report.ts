@@ -14,6 +14,7 @@ import type { NodeContext } from '../context.ts';
 import { CONDITION_TEXT_LENGTH_MAX } from '../limits.ts';
 import { BranchEffects, type BranchFences } from './repeated-effects.ts';
 import { RestoreCondition } from './restore-condition.ts';
+import { lastNumberIn } from '../../core/cell/batches/numbers.ts';
 
 /** A condition names at most this many changed IDs, and as many effects. The log has them all. */
 const ITEMS_SHOWN_MAX = 3;
@@ -63,10 +64,11 @@ export class RestoreReport {
     if (this.#left === undefined || this.#left.had !== undefined) return;
     const { fork, termStart, fences } = this.#left;
     const { cell } = fork;
+    const lastCommon = lastNumberIn(state, cell, termStart);
     const recent = [...state.runs.values()].flatMap(({ number, requestKey }) => {
       const home = originsOf(state, number).find((origin) => origin.cell === cell);
       const isLater =
-        home !== undefined && home.number > termStart && home.number < TRIGGER_ORIGIN_MIN;
+        home !== undefined && home.number > lastCommon && home.number < TRIGGER_ORIGIN_MIN;
       return isLater ? { requestKey, runId: runIdOf(cell, home.number) } : [];
     });
     const effects = new BranchEffects(this.#context.self, state, fences);

@@ -14,6 +14,7 @@ import { MissedEffects } from '../../upgrade/replay/missed-effects.ts';
 import { replayOldEntries, type LogOptions } from '../../upgrade/replay/old-entries.ts';
 import type { StoredLog } from '../storage/recover.ts';
 import { restoreSnapshot, type Restored } from './snapshot-image.ts';
+import type { ShiftMark } from '../../core/cell/state/lineage/lineage-state.ts';
 
 /** Replaying an entry costs this many steps of the `Slice` work budget. */
 const ENTRY_STEPS = 50;
@@ -29,6 +30,8 @@ export interface Replayed {
   readonly state: CellState;
   /** See `MissedEffects`. */
   readonly runsToPause: readonly RunRecord[];
+  /** The shift after every batch of the replay. The state keeps only some of these marks. */
+  readonly shifts: readonly ShiftMark[];
 }
 
 /**
@@ -51,6 +54,7 @@ export function* replayLog(
   let config = log.snapshot?.meta.config ?? EMPTY_CONFIG;
   // A new log records terms from its first command on, which sets its level.
   let recordsTerms = state.appliedIndex > 0;
+  const shifts = [...state.lineage.shifts];
   for (const entry of log.entries) {
     if (entry.index > snapshotIndex) config = entry.config ?? config;
     if (entry.index <= state.appliedIndex) continue;
@@ -65,9 +69,11 @@ export function* replayLog(
       missedEffects.applied(command, reply);
       options.applied?.(state, whole, reply);
     }
+    const mark = state.lineage.shifts.at(-1);
+    if (mark?.index === entry.index) shifts.push(mark);
     recordsTerms ||= entry.kind === 'command';
     if (recordsTerms && !hasGaps) recordTerm(state, entry, config);
     if (slice.spent(ENTRY_STEPS)) yield undefined;
   }
-  return { state, runsToPause: missedEffects.runsToPause(state) };
+  return { state, runsToPause: missedEffects.runsToPause(state), shifts };
 }

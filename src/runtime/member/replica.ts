@@ -62,6 +62,8 @@ import { OldReplica } from '../../upgrade/replay/old-replica.ts';
 import { inTurns } from '../turns.ts';
 import { hasDeadlines } from '../../core/cell/backlog/job-run.ts';
 import type { Encoding } from './backlog-image.ts';
+import { isBatch, withShift } from '../../core/cell/batches/commands.ts';
+import { shiftOf } from '../../core/cell/batches/numbers.ts';
 
 export interface ReplicaHooks {
   send(to: MemberId, message: RaftMessage): void;
@@ -106,7 +108,7 @@ export class Replica {
   readonly #hooks: ReplicaHooks;
   readonly #gate: AckGate;
   readonly #image: SnapshotImage;
-  readonly #preparer: SectionPreparer;
+  readonly preparer: SectionPreparer;
   readonly #logClock: LogClock;
   readonly #parked = new ParkedCheck();
   readonly #applier: Applier;
@@ -119,6 +121,8 @@ export class Replica {
   #timer: Timer | undefined;
   #timerAt = Infinity;
   #isSnapshotting = false;
+  /** The shift of run numbers after the last batch that this member has proposed. */
+  #proposedShift = 0;
   #isWritingEvidence = false;
   readonly #pace: SnapshotPace;
   #stopped = false;
@@ -194,7 +198,7 @@ export class Replica {
     });
     this.missedEffects = MissedEffects.load(this.state, context.ports.disk);
     this.#image = new SnapshotImage();
-    this.#preparer = new SectionPreparer(context, this.#image, () =>
+    this.preparer = new SectionPreparer(context, this.#image, () =>
       this.#stopped || this.oldLevel !== undefined ? undefined : this.state,
     );
     this.#pace = new SnapshotPace(storage);
@@ -480,6 +484,11 @@ export class Replica {
     return this.raft.lastIndex + this.#proposals.queued + 1;
   }
 
+  /** The shift of run numbers at that index. */
+  get nextShift(): number {
+    return Math.max(this.#proposedShift, shiftOf(this.state));
+  }
+
   /**
    * Appends a command, batched with the others from the same event loop turn. If this node is not
    * the leader, `done` receives undefined. The leader applies what it decodes from the command's
@@ -490,8 +499,12 @@ export class Replica {
       if (done !== undefined) this.#context.defer(() => done(undefined));
       return;
     }
-    const command = commandAtLevel(withLookups(this.state, given), this.state.level);
+    const command = commandAtLevel(
+      withLookups(this.state, withShift(given, this.nextShift)),
+      this.state.level,
+    );
     if (mayDelay && this.delays?.(command, () => this.propose(given, done, false))) return;
+    if (isBatch(command)) this.#proposedShift = this.nextShift + command.jobs.length - 1;
     let data: Uint8Array;
     let decoded: Command | undefined;
     try {
@@ -562,6 +575,14 @@ export class Replica {
    * @param atIndex Is called while the state is still that of the snapshot.
    */
   capture(done: (snapshot: Snapshot<Bytes>) => void, atIndex?: (evidence: Evidence) => void): void {
+    this.preparer.catchUp(() => this.captureNow(done, atIndex));
+  }
+
+  /** Does the same at the current index, even if that holds up later entries for long. */
+  captureNow(
+    done: (snapshot: Snapshot<Bytes>) => void,
+    atIndex?: (evidence: Evidence) => void,
+  ): void {
     const [context, image, raft] = [this.#context, this.#image, this.raft];
     const finish = (backlog: Encoding<Bytes>, { meta, sections }: Snapshot<Bytes>): void =>
       inTurns(context, backlog, (pages) => {
@@ -699,7 +720,7 @@ export class Replica {
     this.#old = OldReplica.of(this.#context, this.raft, arrived.sections, arrived.restored);
     this.#applier.replace(state, meta.index);
     this.#image.clear();
-    this.#preparer.changed();
+    this.preparer.changed();
     this.#noopTerm = undefined;
     this.#pace.begun();
     this.#pace.taken(arrived.sections);
@@ -777,7 +798,7 @@ export class Replica {
     if (this.hasChangedOver) recordTerm(this.state, entry, this.raft.configAt(index));
     if (entry.kind === 'noop' || this.#noopTerm === undefined) this.#noopTerm = entry.term;
     this.#pace.applied(entry, applied?.events);
-    this.#preparer.changed();
+    this.preparer.changed(applied?.events);
     const pending = this.#proposals.applied(index);
     const isNew = index > this.#lastAtStartup.index && this.oldLevel === undefined;
     if (!this.leads && isNew) this.#logClock.observe(this.state.now);
@@ -909,5 +930,5 @@ export class Replica {
 
 function createsRun({ kind, data }: Entry): boolean {
   const type = kind === 'command' ? commandType(data) : undefined;
-  return type === 'submit' || type === 'submitPart' || type === 'rerun';
+  return type === 'submit' || type === 'submitPart' || type === 'submitJobs' || type === 'rerun';
 }

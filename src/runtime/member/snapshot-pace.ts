@@ -21,10 +21,12 @@ const LOG_BYTES_MAX = 128 * 1024 * 1024;
 /** So do this many entries, because a short entry takes several times its size in memory. */
 const LOG_ENTRIES_MAX = 100_000;
 /**
- * So do this many stored jobs. Replaying one takes fifty times as long as reading it from a snapshot,
- * and a snapshot encodes only the new pages of jobs.
+ * So do this many stored jobs. Replaying one takes several times as long as reading it from a
+ * snapshot, and a snapshot encodes only the new pages of jobs.
  */
-const STORED_JOBS_MAX = 20_000;
+const STORED_JOBS_MAX = 50_000;
+/** So do this many finished runs, which batches and groups of results put into few entries. */
+const FINISHED_RUNS_MAX = 50_000;
 /** The overhead of an entry in addition to its data. */
 const ENTRY_BYTES = 16;
 /** With `savesMemory`, the log stays this many times shorter, at the cost of as many more snapshots. */
@@ -40,6 +42,8 @@ export class SnapshotPace {
   #logBytes = 0;
   /** The number of jobs that those entries have stored. */
   #storedJobs = 0;
+  /** The number of runs that they have finished. */
+  #finishedRuns = 0;
   #isHurried = false;
 
   constructor({
@@ -53,7 +57,9 @@ export class SnapshotPace {
   }
 
   applied({ data }: Entry, events: readonly CellEvent[] = []): void {
-    for (const { type } of events) if (type === 'jobStored') this.#storedJobs++;
+    for (const { type } of events)
+      if (type === 'jobStored') this.#storedJobs++;
+      else if (type === 'runFinal') this.#finishedRuns++;
     this.#logBytes += data.length + ENTRY_BYTES;
   }
 
@@ -61,6 +67,7 @@ export class SnapshotPace {
   begun(): void {
     this.#logBytes = 0;
     this.#storedJobs = 0;
+    this.#finishedRuns = 0;
     this.#isHurried = false;
   }
 
@@ -80,6 +87,7 @@ export class SnapshotPace {
   /** @param entries The number of entries applied since the last snapshot. */
   isDue(entries: number): boolean {
     if (this.#isHurried || this.#storedJobs >= STORED_JOBS_MAX) return true;
+    if (this.#finishedRuns >= FINISHED_RUNS_MAX) return true;
     const logBytes = this.#factor * this.#logBytes;
     if (this.#factor * entries < this.#entriesMin && logBytes < SNAPSHOT_LOG_BYTES) return false;
     if (this.#factor * entries >= LOG_ENTRIES_MAX) return true;

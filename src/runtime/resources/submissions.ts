@@ -1,13 +1,17 @@
 /** Starts and previews runs. */
 import type { RunId } from '../../core/lib/ids.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
-import { encodeSpec } from '../../protocol/spec-codec.ts';
+import { encodedSpec, encodeSpec } from '../../protocol/spec-codec.ts';
 import type { SubmitOptions } from '../api.ts';
 import type { UploadReport } from '../blobs/run-uploads.ts';
 import { STRONG, type ClusterClient, type Resource } from '../client/cluster-client.ts';
 import { promised } from '../client/promised.ts';
 import type { NodeRuntime } from '../node-runtime.ts';
 import { dryRunWithSolves } from '../pins/dry-run-solves.ts';
+import { sendInBatches, type JobOutcome } from '../client/job-batches.ts';
+import { SUBMIT_WHOLE_BYTES_MAX } from '../../protocol/limits.ts';
+import type { RunSpec } from '../../core/cell/spec/types.ts';
+import type { JobSettings } from '../../records/automation/job-settings.ts';
 
 /** The run of a dry run must fit into one message to the leader, at up to twice its size. */
 const DRY_RUN_BYTES_MAX = 1536 * 1024;
@@ -20,6 +24,38 @@ export function submissionsApi(client: ClusterClient, runtime: NodeRuntime) {
         runtime.submit(spec, requestKey, done, options.by, abandonment(options)),
       );
       return { runId: answer.runId, requestKey, duplicate: answer.duplicate };
+    },
+
+    /** Submits several jobs of the task whose run is `spec`, with as few log entries as possible. */
+    async submitJobs(
+      spec: RunSpec,
+      jobs: readonly { readonly requestKey: string; readonly job: JobSettings }[],
+      options: Pick<SubmitOptions, 'by' | 'isAbandoned'>,
+    ): Promise<JobOutcome[]> {
+      const encoded = encodedSpec(spec);
+      const awaitsFiles = jobs.some(({ requestKey }) => runtime.uploads.awaitedLists(requestKey));
+      // The leader checks a resume against its chain.
+      if (
+        encoded.bytes.length > SUBMIT_WHOLE_BYTES_MAX ||
+        awaitsFiles ||
+        spec.resumes !== undefined
+      )
+        return jobs.map(() => undefined);
+      const missing = await new Promise<SkeinError | undefined>((done) =>
+        runtime.gather(spec, done),
+      );
+      if (missing !== undefined) return jobs.map(() => missing);
+      const { by, isAbandoned } = options;
+      return sendInBatches(runtime, jobs, (batch) =>
+        promised(undefined, (done) =>
+          runtime.submitJobs(
+            { type: 'submitJobs', jobs: batch, ...(by && { by }) },
+            encoded,
+            done,
+            isAbandoned,
+          ),
+        ),
+      );
     },
 
     /** Whether a request with this key has started a run. */

@@ -176,6 +176,7 @@ export function holdsRuns({ snapshot, entries }: Pick<Recovered, 'snapshot' | 'e
 const ESTABLISHING: ReadonlySet<Command['type'] | undefined> = new Set([
   'submit',
   'submitPart',
+  'submitJobs',
   'put',
   'trigger',
   'adopt',

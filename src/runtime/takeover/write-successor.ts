@@ -15,6 +15,7 @@ import { SnapshotImage } from '../member/snapshot-image.ts';
 import type { LogStore } from '../storage/log-store.ts';
 import type { Recovered } from '../storage/recover.ts';
 import { inTurns } from '../turns.ts';
+import { lastNumberAt } from '../../core/cell/batches/numbers.ts';
 
 /**
  * Writes the new cell's log as a snapshot. The takeover is durable once the log has been reset to
@@ -35,8 +36,9 @@ export function* writeSuccessor(
       context,
       function* (slice) {
         const options = { disk: context.ports.disk, mutants: context.init.mutants };
-        const { state, runsToPause: missed } = yield* replayLog(recovered, options, slice);
-        succeed(state, succession(state));
+        const { state, runsToPause: missed, shifts } = yield* replayLog(recovered, options, slice);
+        const given = succession(state);
+        succeed(state, { ...given, agreedRun: lastNumberAt(shifts, given.agreed) });
         pauseRuns(state, missed, MISSED_EFFECTS_REASON, state.now);
         for (const { shortId } of missed) noteMissedEffects(context, shortId);
         const term = recovered.hard.term + 1;

@@ -2,14 +2,14 @@
  * Tracks whether a claim is still the first execution of its item. Another node may run the item
  * while this one prepares it, so the leader's confirmation lasts only while keepalives renew it.
  */
-import type { LogIndex, RunNumber } from '../../core/lib/ids.ts';
+import type { RunNumber } from '../../core/lib/ids.ts';
 import type { NodeContext } from '../context.ts';
 
 interface Renewal {
   /** When the request that the leader answered was sent, in monotonic ms. */
   readonly sentAt: number;
   /** The confirmations of runs up to this index are withdrawn. */
-  readonly disturbedAt: LogIndex;
+  readonly disturbedAt: RunNumber;
 }
 
 export class FirstClaims {
@@ -26,7 +26,7 @@ export class FirstClaims {
     return () => this.#isRecent && (this.#latest === atArrival || run > this.#latest.disturbedAt);
   }
 
-  renew(sentAt: number, disturbedAt: LogIndex = Infinity): void {
+  renew(sentAt: number, disturbedAt: RunNumber = Infinity): void {
     this.#latest = { sentAt, disturbedAt };
   }
 

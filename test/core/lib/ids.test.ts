@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
   fenceOf,
-  runOfEntry,
   sessionOfEntry,
   type Fence,
   type LogIndex,
@@ -15,10 +14,10 @@ test('the compiler rejects mixing different ID types', () => {
   const index: LogIndex = 7;
   // @ts-expect-error an index is no term
   const term: Term = index;
-  // @ts-expect-error an index is no run, before `runOfEntry` says so
+  // @ts-expect-error an index is no run
   const run: RunNumber = index;
   // @ts-expect-error a run is no session
-  const session: SessionId = runOfEntry(index);
+  const session: SessionId = run;
   // @ts-expect-error a session is no fence
   const fence: Fence = sessionOfEntry(index);
   assert.deepEqual([term, run, session, fence], [7, 7, 7, 7]);

@@ -3,18 +3,19 @@ import test from 'node:test';
 import { taskRun } from '../../../sim/workload/job-client.ts';
 import { SkeinError } from '../../../src/errors.ts';
 import type { BatchAnswerJson } from '../../../src/http/submissions/job-batch.ts';
-import type { SubmitOptions } from '../../../src/runtime/api.ts';
 import { createNodeApi } from '../../../src/runtime/node-api.ts';
 import { accessCluster, OWNER, serve } from '../auth/access-cluster.ts';
 
 test('a busy node refuses a batch as a whole, unless it has accepted some of its jobs', async () => {
   const { cluster } = accessCluster('busy', 1);
   const node = cluster.nodes[0]!;
-  const submit = async (_run: unknown, { requestKey = '' }: SubmitOptions = {}) => {
-    if (requestKey !== 'early') throw new SkeinError('LIMIT_EXCEEDED', 'busy', { retryable: true });
-    return { runId: 'abcd' as never, requestKey, duplicate: false };
-  };
-  const call = serve(cluster, node, { api: { ...createNodeApi(node.runtime!), submit } });
+  const submitJobs = async (_run: unknown, jobs: readonly { requestKey: string }[]) =>
+    jobs.map(({ requestKey }) =>
+      requestKey === 'early'
+        ? ({ type: 'run', run: 1, runId: 'abcd' as never, duplicate: false } as const)
+        : new SkeinError('LIMIT_EXCEEDED', 'busy', { retryable: true }),
+    );
+  const call = serve(cluster, node, { api: { ...createNodeApi(node.runtime!), submitJobs } });
   const spec = taskRun('mail', { kind: 'ok', durationMs: 1 });
   const post = (...keys: string[]) =>
     call(OWNER, 'POST /api/v1/runs:batch', {

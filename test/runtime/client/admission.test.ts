@@ -25,12 +25,13 @@ class Fixture {
   readonly timedOut: Start[] = [];
 
   /** Adds one batch. */
-  add(lane: string, count: number): void {
+  add(lane: string, count: number, size = 1): void {
     const batch = {};
     for (let at = 0; at < count; at++) {
       const start: Start = {
         lane,
         batch,
+        size,
         send: () => void this.inFlight.push(start),
         timeOut: () => {
           this.timedOut.push(start);
@@ -64,6 +65,18 @@ const clusters: readonly (readonly [string, (count: number) => number, number, n
   ['a slow CPU', (count) => 10 * count, WINDOW_MIN, 120],
   ['a starved CPU', (count) => 200 * count, WINDOW_MIN, WINDOW_MIN],
 ];
+
+test('a batch takes a place for each of its jobs, and batches grow with the window', () => {
+  const fixture = new Fixture();
+  assert.equal(fixture.admission.batchSize(), WINDOW_INITIAL / 2);
+  fixture.add('mail', 300, WINDOW_INITIAL / 2);
+  assert.equal(fixture.inFlight.length, 2);
+  assert.equal(
+    fixture.commit(5, () => 10),
+    WINDOW_MAX / (WINDOW_INITIAL / 2),
+  );
+  assert.equal(fixture.admission.batchSize(), 256);
+});
 
 for (const [cluster, tookMs, min, max] of clusters)
   test(`the window adapts to ${cluster} within five commits`, () => {

@@ -56,18 +56,19 @@ test('a large state does not let short entries pile up for the next start to rep
   assert.deepEqual([pace.isDue(99_999), pace.isDue(100_000)], [false, true]);
 });
 
-test('a growing backlog leaves at most 20,000 jobs for the next start to replay', () => {
-  const pace = new SnapshotPace();
-  pace.taken([new Uint8Array(100 * MIB)]);
-  const entry: Entry = { index: 1, term: 1, kind: 'command', data: new Uint8Array(250) };
-  const stored = { type: 'jobStored' } as CellEvent;
-  for (let i = 1; i < 20_000; i += 1) pace.applied(entry, [stored]);
-  assert.equal(pace.isDue(19_999), false);
-  pace.applied(entry, [stored]);
-  assert.equal(pace.isDue(20_000), true);
-  pace.begun();
-  assert.equal(pace.isDue(0), false);
-});
+for (const type of ['jobStored', 'runFinal'])
+  test(`the next start replays at most 50,000 times \`${type}\`, however few entries have them`, () => {
+    const pace = new SnapshotPace();
+    pace.taken([new Uint8Array(100 * MIB)]);
+    const entry: Entry = { index: 1, term: 1, kind: 'command', data: new Uint8Array(250) };
+    const events = Array.from({ length: 250 }, () => ({ type }) as CellEvent);
+    for (let i = 1; i < 200; i += 1) pace.applied(entry, events);
+    assert.equal(pace.isDue(199), false);
+    pace.applied(entry, events);
+    assert.equal(pace.isDue(200), true);
+    pace.begun();
+    assert.equal(pace.isDue(0), false);
+  });
 
 test('as the state grows, the total size of all snapshots stays below twice the log size', () => {
   const pace = new SnapshotPace({ snapshotEntries: 20 });

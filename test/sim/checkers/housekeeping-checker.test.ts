@@ -95,7 +95,14 @@ test('S32: a node may delete a blob that is corrupt or was not known to be neede
 /** Starts a sweep while another cell needs the file. */
 function besideAnotherCell({ hasCopy = false, isNeededHere = false, isRelated = true }): Story {
   const story = new Story();
-  if (isRelated) story.other.state.lineage.former.push({ id: CELL, last: 1, agreed: 1 });
+  if (isRelated)
+    story.other.state.lineage.former.push({
+      id: CELL,
+      last: 1,
+      agreed: 1,
+      lastRun: 1,
+      agreedRun: 1,
+    });
   story.applied(cellId('d'.repeat(32)), story.other);
   story.run(1, 'running', 0, story.other);
   if (isNeededHere) story.run(2, 'running');

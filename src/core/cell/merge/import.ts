@@ -5,7 +5,7 @@
  */
 import { isSkeinError } from '../../../errors.ts';
 import { EncodedReader, damaged } from '../../lib/encoded-value.ts';
-import { runOfEntry, type CellId } from '../../lib/ids.ts';
+import { type CellId } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import {
   mergeHistory,
@@ -85,6 +85,7 @@ import {
   takeOlderFlags,
   takeOlderKeys,
 } from '../../../upgrade/state/merge/older-source.ts';
+import { lastNumber } from '../batches/numbers.ts';
 
 type ImportCommand = CommandOf<'adopt'>;
 
@@ -242,7 +243,7 @@ function takeRun(
   events: CellEvent[],
 ): Reply | void {
   const sent = readOrigins(reader);
-  const number = runOfEntry(state.appliedIndex);
+  const number = lastNumber(state);
   const encoded = reader.list();
   let run = readForeignRun(state, encoded, { home: sent[0], number });
   promoteRequest(state, run.requestKey, events);

@@ -8,6 +8,7 @@ import type { Imports } from '../state/lineage/lineage-state.ts';
 import { namesOf } from '../state/lineage/lineage.ts';
 import { isRunFinal, type CellState } from '../state/state.ts';
 import type { MergeHeader } from './chunks.ts';
+import { lastNumber } from '../batches/numbers.ts';
 
 /** @param staleSession A session here that a node of the source opened before the split. */
 export function trackSource(
@@ -32,7 +33,7 @@ export function trackSource(
   events.push(
     ...setDivergedCell(state, {
       cell,
-      after: known?.after ?? state.appliedIndex,
+      after: known?.after ?? lastNumber(state),
       since: known?.since ?? state.now,
       absent: [...new Set([...(known?.absent ?? []), ...gone])],
       vouched: new Map(),

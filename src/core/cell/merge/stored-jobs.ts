@@ -1,6 +1,6 @@
 /** The merge chunks of stored jobs, and their import. See src/core/cell/backlog/DESIGN.md. */
 import { EncodedReader, damaged, type EncodedValue } from '../../lib/encoded-value.ts';
-import { runOfEntry, type CellId, type LogIndex, type RunNumber } from '../../lib/ids.ts';
+import { type CellId, type LogIndex, type RunNumber } from '../../lib/ids.ts';
 import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import { Hasher } from '../../lib/hash.ts';
 import { mutant } from '../../lib/mutants.ts';
@@ -42,6 +42,7 @@ import {
 import { allSeen, doubtedCells } from '../state/backlog/seen.ts';
 import type { KeptKey } from '../state/backlog/kept-keys.ts';
 import { dropJob } from '../rules/backlog/drop.ts';
+import { lastNumber } from '../batches/numbers.ts';
 
 /** The origins in one chunk of `remainingChunks`. */
 const ORIGINS_PER_CHUNK = 16_384;
@@ -210,7 +211,7 @@ export function takeJob(
   if (mutant(state.hooks, 'stored-job-not-merged')) return ok;
   if (backlogLoad(backlog) >= MERGED_LOAD_MAX)
     return refuse('LIMIT_EXCEEDED', 'too many jobs are waiting on both sides together');
-  const number = runOfEntry(state.appliedIndex);
+  const number = lastNumber(state);
   const from = { cell: source, id };
   let lane = backlog.importedLane(from);
   if (lane === undefined) {

@@ -6,7 +6,7 @@ import { ok, type Applied, rejected } from '../spec/reply.ts';
 import type { Command } from '../spec/types.ts';
 import { addAuditEntry, isValidChange } from '../state/audit.ts';
 import type { CellState } from '../state/state.ts';
-import { auditDetails } from '../state/names/audit-details.ts';
+import { auditDetails, detailsOf } from '../state/names/audit-details.ts';
 
 /**
  * Applying the same changes again has no effect, because each has an id. Audit entries alone do not
@@ -18,6 +18,14 @@ export function audit(state: CellState, changes: readonly Change[]): Applied {
   for (const change of changes) addEntry(state, change, auditDetails(state, change));
   state.sharedRevision = state.appliedIndex;
   return { reply: ok, events: [] };
+}
+
+/** Records the start of a run of this pipeline, and returns whether the change is valid. */
+export function auditStart(state: CellState, change: Change, pipeline: string): boolean {
+  if (!isValidChange(change)) return false;
+  addEntry(state, change, detailsOf(pipeline));
+  state.sharedRevision = state.appliedIndex;
+  return true;
 }
 
 /** Applies a command, and records the audit entry that it carries unless the command is refused. */

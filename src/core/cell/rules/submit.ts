@@ -6,10 +6,10 @@
 import { assert } from '../../lib/assert.ts';
 import { concatInSlices } from '../../lib/bytes.ts';
 import { Hasher } from '../../lib/hash.ts';
-import { runOfEntry, type LogIndex } from '../../lib/ids.ts';
-import type { Slice } from '../../lib/slice.ts';
+import { type LogIndex } from '../../lib/ids.ts';
+import { runToCompletion, type Slice } from '../../lib/slice.ts';
 import type { CommandOf } from '../spec/commands.ts';
-import { audit } from './audit.ts';
+import { auditStart } from './audit.ts';
 import { cancelRun, expandFirst, moduleEvent } from './finish.ts';
 import {
   firstOf,
@@ -22,7 +22,7 @@ import { touchPipeline } from '../state/history/duration-history.ts';
 import { GROUP_WAITING_MAX, LIVE_MODULES_MAX, LIVE_RUNS_MAX } from '../spec/limits.ts';
 import { reclaimId } from '../state/lineage/lineage.ts';
 import { editRun } from '../state/mutate.ts';
-import { refuse, type Applied } from '../spec/reply.ts';
+import { refuse, type Applied, type Refusal } from '../spec/reply.ts';
 import {
   addPart,
   answerForKey,
@@ -65,6 +65,7 @@ import { replaceDelayed } from './requests/debounce.ts';
 import { joinUnfinishedJob } from './requests/unique.ts';
 import { unlessRepaired, withRepairs } from '../state/requests/repairs.ts';
 import { withKeysOfResume } from './rerun/continued-keys.ts';
+import { lastNumber, numberOfEntry } from '../batches/numbers.ts';
 
 /** A new run that is not part of the state yet, or the reason why it is refused. */
 export type PreparedRun = RunRecord | SpecProblem;
@@ -119,7 +120,7 @@ function* prepareParts(
 function* prepareSpec(
   state: CellState,
   index: LogIndex,
-  { requestKey, now, agreedWall }: Submit | SubmitPart,
+  { requestKey, now, agreedWall, shift }: Submit | SubmitPart,
   spec: RunSpec,
   slice: Slice,
 ): Generator<undefined, PreparedRun> {
@@ -130,10 +131,11 @@ function* prepareSpec(
   const unrepeatable = before && (repeatProblem(before) ?? resumeProblem(before));
   if (unrepeatable !== undefined) return unrepeatable;
   const keyed = yield* withKeysOfResume(state, spec, requestKey, before, slice);
+  const number = numberOfEntry(state, index, { shift });
   return yield* newRunInSlices(
     {
-      home: { cell: state.cellId, number: runOfEntry(index) },
-      number: runOfEntry(index),
+      home: { cell: state.cellId, number },
+      number,
       spec: withAlignedValues(
         state.level,
         withOccasion(
@@ -152,8 +154,7 @@ function* prepareSpec(
 }
 
 /**
- * Adds a prepared run to the state. The run's number is the index of this log entry. The key of a
- * refused request may be used again.
+ * Adds a prepared run to the state. The key of a refused request may be used again.
  * With `replaces`, the run cancels those that it replaces in its concurrency group. With `isHeld`,
  * it sets no commit status yet, because the commit may have a result from before a restore.
  */
@@ -170,7 +171,7 @@ export function submit(
   if ('code' in prepared) return refused(refuse(prepared.code, prepared.message));
   const run = prepared;
   assert(
-    run.number === runOfEntry(state.appliedIndex) && run.submittedAt === state.now,
+    run.number === lastNumber(state) && run.submittedAt === state.now,
     'a run must be prepared for the entry that adds it',
   );
   const joined = type === 'rerun' ? undefined : joinUnfinishedJob(state, run.spec, requestKey);
@@ -210,7 +211,7 @@ export function submit(
   if (legacyKeys === true) writable.legacyKeyPrefix = run.runId;
   if (by !== undefined) {
     const change = submissionOf(run, by, type === 'rerun' ? 'runs.rerun' : 'runs.submit');
-    if (audit(state, [change]).reply.type === 'ok')
+    if (auditStart(state, change, run.spec.name))
       setStarter(writable, by, tokenIdOf(state, by.name));
   }
   state.liveModules += run.modules.length;
@@ -236,8 +237,16 @@ export function submit(
   return { reply: { type: 'run', run: run.number, runId: run.runId, duplicate: false }, events };
 }
 
+/** Applies one job of `submitJobs`. Its run is small, and so needs no slices. */
+export function submitAtOnce(state: CellState, command: Submit): Applied {
+  const prepared = runToCompletion((slice) =>
+    prepareSubmit(state, state.appliedIndex, command, slice),
+  );
+  return submit(state, command, prepared);
+}
+
 /** Returns why a new run must be refused, however few others there are. */
-export function refusalOf(state: CellState, run: RunRecord, by?: Actor): Reply | undefined {
+export function refusalOf(state: CellState, run: RunRecord, by?: Actor): Refusal | undefined {
   // An actor that cannot be recorded is ignored, which must not drop a slot limit.
   if (by?.cap !== undefined && !isValidActor(by))
     return refuse('REQUEST_INVALID', 'the slot limit of the token cannot be recorded');
@@ -248,7 +257,11 @@ export function refusalOf(state: CellState, run: RunRecord, by?: Actor): Reply |
 }
 
 /** Returns the audit entry for the start of a run. */
-export function submissionOf({ runId, requestKey }: RunRecord, by: Actor, action: string): Change {
+export function submissionOf(
+  { runId, requestKey }: Pick<RunRecord, 'runId' | 'requestKey'>,
+  by: Actor,
+  action: string,
+): Change {
   // After a split, two cells may give the same id to different runs.
   const id = new Hasher().text(runId).text(requestKey).hex();
   return { id, by, action, target: runId, isAdmin: false };

@@ -3,13 +3,16 @@ import { utf8Length } from '../../lib/json-text.ts';
 import { editRun } from '../state/mutate.ts';
 import { listedBytes } from './executions/outcome.ts';
 import { keptNames } from '../../../upgrade/state/legacy-names.ts';
-import { keptConditions, summarySpec } from '../spec/summary-spec.ts';
+import { keptConditions, summaryModules, summarySpec } from '../spec/summary-spec.ts';
 import { keepSource } from '../state/finished/stored-specs.ts';
 import type { CellState, RunRecord } from '../state/state.ts';
-import type { Outcome } from '../spec/types.ts';
+import type { ModuleSpec, Outcome } from '../spec/types.ts';
 import { withLists } from '../state/conditions.ts';
 import { valueBytes } from '../../lib/values/output-values.ts';
 import { withFailureMark } from './failed-jobs.ts';
+import { perTemplate } from '../batches/templates.ts';
+
+const summaries = perTemplate<readonly ModuleSpec[]>();
 
 export function valuesBytes(outcome: Outcome | null): number {
   if (outcome === null) return 0;
@@ -25,8 +28,10 @@ export function valuesBytes(outcome: Outcome | null): number {
 export function summarise(state: CellState, run: RunRecord): void {
   const { spec } = run;
   const writable = editRun(state, run);
-  const names = keptNames(withLists(run, spec));
-  writable.spec = withFailureMark(state, run, summarySpec(spec, names, keptConditions(spec)));
+  const modules = summaries(spec.modules, () =>
+    summaryModules(spec, keptNames(withLists(run, spec)), keptConditions(spec)),
+  );
+  writable.spec = withFailureMark(state, run, summarySpec(spec, modules));
   writable.summary = true;
   keepSource(state, run, spec);
   state.sharedParts.share(writable);

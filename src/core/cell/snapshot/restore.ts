@@ -83,6 +83,7 @@ import { opaqueLength } from '../../lib/values/output-values.ts';
 import { VALUE_LENGTH_PER_STEP } from '../../lib/values/opaque-json.ts';
 import { indexLiveRun } from '../state/scheduling/live-runs.ts';
 import { BacklogReader, isBacklogSection } from '../backlog/sections.ts';
+import { lastNumber } from '../batches/numbers.ts';
 
 /** Reading or deriving one run, and one module of it, costs this many `Slice` steps. */
 const RUN_STEPS = 200;
@@ -498,7 +499,7 @@ export function* readRun(
   const stored = reader.count();
   const revision = reader.count();
   const { home, number } = place ?? { home: originOf(state, stored), number: stored };
-  if (stored < 1 || stored > state.appliedIndex || revision > state.appliedIndex)
+  if (stored < 1 || stored > lastNumber(state) || revision > state.appliedIndex)
     throw damaged(`run ${stored} at revision ${revision} is newer than the snapshot`);
   const requestKey = reader.text();
   const phase = pick(runPhases, reader.count(), 'run phase');

@@ -56,6 +56,7 @@ import type { CellId, Fence, MemberId, NodeId, RunNumber, SessionId, Cid } from 
 import {
   AUDIT_BATCH_MAX,
   ITEMS_PER_ENTRY_MAX,
+  JOBS_PER_BATCH_MAX,
   MODULES_PER_RUN_MAX,
   RETENTION_OVERRIDES_MAX,
   ROW_VALUE_LENGTH_MAX,
@@ -100,6 +101,17 @@ const agreedWall = trailing(whole(1, Number.MAX_SAFE_INTEGER));
 
 /** What a job adds to the stored run of its task. `spec` is then ''. */
 const job = trailing(jobSettings);
+
+/**
+ * What the leader expects to be added to the entry's index to get the number of a new run, unless
+ * that is 0. With it, runs keep their numbers even if a damaged log has lost a batch.
+ */
+const shift = added(11, count);
+
+const { occasion } = fireFields;
+/** The trigger of a task, at the version that the sender has seen. */
+const deployment = { name: fireFields.name, row: fireFields.row, version: fireFields.version };
+const submittedJobs = list(struct({ requestKey: name, job: jobSettings }), JOBS_PER_BATCH_MAX);
 
 /** Set if the client has the role `admin`. */
 const isAdmin = trailing(flag);
@@ -273,7 +285,7 @@ export interface CommandRow {
     readonly position: number;
     /** @default the name of the command */
     readonly name?: string;
-    /** @default the fields of the command, except `now`, `wall` and `legacyKeys` */
+    /** @default the fields of the command, except those that the leader sets */
     readonly fields?: Fields;
     /** Set if nodes send the request on their own behalf, and never for a client. */
     readonly isInternal?: true;
@@ -332,6 +344,7 @@ export const commands = {
       by,
       awaitsFiles,
       agreedWall,
+      shift,
     }),
     // The specification is in the `bytes` of the enclosing message.
     request: { position: 0, fields: { requestKey: name, by, awaitsFiles } },
@@ -353,6 +366,7 @@ export const commands = {
       by,
       awaitsFiles,
       agreedWall,
+      shift,
     }),
   },
   /** Cancels a run and stops its executions. */
@@ -483,6 +497,7 @@ export const commands = {
       noCache: trailing(flag),
       /** Refuses the rerun if another one has succeeded or is unfinished. */
       skipRepaired: trailing(flag),
+      shift,
     },
     request: { position: 5 },
   },
@@ -598,6 +613,7 @@ export const commands = {
       bytes,
       /** The session that the source's leader still has here from before the split. */
       staleSession: trailing(session),
+      shift,
     }),
     // The chunk is in the `bytes` of the enclosing message.
     request: { position: 7, fields: { cell, key: name }, isInternal: true },
@@ -686,6 +702,7 @@ export const commands = {
       /** The job is stored as a record if the cluster has at least this many unfinished runs. */
       storeFrom: trailing(count),
       parent,
+      shift,
     },
     request: {
       position: 15,
@@ -862,7 +879,7 @@ export const commands = {
   backfillStep: {
     ...newWork,
     recognisedBy: 'dueWork',
-    fields: { now, id: name, legacyKeys, compiled: trailing(compiledRun) },
+    fields: { now, id: name, legacyKeys, compiled: trailing(compiledRun), shift },
   },
   /** Keeps a finished run and its files, or releases it. */
   keep: {
@@ -917,6 +934,7 @@ export const commands = {
       isPassed,
       /** Set if the commit is an ancestor of `previous`, or if that is unknown. */
       isRewind: trailing(flag),
+      shift,
     },
     request: { position: 27 },
   },
@@ -964,6 +982,38 @@ export const commands = {
     recognisedBy: 'writeId',
     fields: { now, task: name, acceptedBy: count, reason, write, audit },
     request: { position: 30 },
+  },
+  /** Stands for one `fire` for each of these jobs of a deployed task (`batches/commands.ts`). */
+  fireJobs: {
+    since: 11,
+    ...newWork,
+    recognisedBy: 'ownId',
+    fields: {
+      now,
+      wall,
+      ...deployment,
+      jobs: list(struct({ occasion, job: jobSettings, storeFrom: count }), JOBS_PER_BATCH_MAX),
+      by,
+      agreedWall,
+      shift,
+    },
+    request: {
+      position: 31,
+      fields: {
+        ...deployment,
+        jobs: list(struct({ occasion, job: jobSettings }), JOBS_PER_BATCH_MAX),
+        by,
+      },
+    },
+  },
+  /** Stands for one `submit` for each of these jobs of the task whose run is `spec`. */
+  submitJobs: {
+    since: 11,
+    ...newWork,
+    recognisedBy: 'requestKey',
+    fields: ({ spec }: CommandParts) => ({ now, spec, jobs: submittedJobs, by, agreedWall, shift }),
+    // The specification is in the `bytes` of the enclosing message.
+    request: { position: 32, fields: { jobs: submittedJobs, by } },
   },
 } as const satisfies Record<string, CommandRow>;
 

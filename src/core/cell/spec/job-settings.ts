@@ -8,20 +8,25 @@ import type { Limit, ModuleSpec, RunSpec } from './types.ts';
 
 /** No task has a space in its name. */
 const DELAY_MODULE = 'job delay';
+const ONLY_INPUT = ['input'];
 
 /** @param spec The run of a task. */
 export function withJobSettings(spec: RunSpec, settings: JobSettings): RunSpec {
   const { input, delayMs, dueAt, debounce, unique, limits = [] } = settings;
-  const task = submittedTaskOf(spec);
-  const modules = spec.modules.map((one) => (one === task ? withLimits(one, limits) : one));
+  const modules = limits.length === 0 ? spec.modules : limited(spec, limits);
   return {
     ...spec,
-    ...(input !== undefined && { params: { ...spec.params, input }, given: ['input'] }),
+    ...(input !== undefined && { params: { ...spec.params, input }, given: ONLY_INPUT }),
     modules: delayMs === undefined ? modules : delayed(modules, delayMs, dueAt),
     ...(limits.length > 0 && { jobLimits: limits }),
     ...(debounce !== undefined && { debounce }),
     ...(unique !== undefined && { unique }),
   };
+}
+
+function limited(spec: RunSpec, limits: readonly Limit[]): ModuleSpec[] {
+  const task = submittedTaskOf(spec);
+  return spec.modules.map((one) => (one === task ? withLimits(one, limits) : one));
 }
 
 /** A job can tighten a limit of its task, but not loosen it. */

@@ -41,6 +41,10 @@ export const featureLevels = {
   isolatedForks: 11,
   /** A queue holds up to QUEUED_PER_SLOT_MAX claims, and members get them without a specification. */
   deepQueues: 11,
+  /** One entry accepts a batch of jobs, so a run's number can exceed the index of its entry. */
+  jobBatches: 11,
+  /** The stored specs of finished runs are evicted many at a time. */
+  specsEvictedTogether: 11,
 } satisfies Record<string, number>;
 
 type Feature = keyof typeof featureLevels;

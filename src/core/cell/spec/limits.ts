@@ -227,3 +227,5 @@ export const INDEPENDENT_STAGES_MAX = 200;
 
 /** The number of stripes in a file list. It has many divisors, and is part of the wire protocol. */
 export const STRIPES = 24;
+/** The number of jobs that one log entry can accept. */
+export const JOBS_PER_BATCH_MAX = 256;

@@ -210,4 +210,7 @@ export type CellMutant =
   | 'live-fact-evicted'
   | 'removed-run-awaited'
   | 'unmerged-run-removed'
+  | 'job-of-batch-lost'
+  | 'job-of-batch-repeated'
+  | 'agreed-batch-renumbered'
   | 'import-unchecked';

@@ -4,6 +4,7 @@ import { skipReasons } from '../../../records/automation/trigger.ts';
 import {
   choice,
   flag,
+  list,
   prose,
   struct,
   text,
@@ -13,7 +14,7 @@ import {
   type Infer,
 } from '../../../records/shape.ts';
 import { CLAIMS_PER_BATCH_MAX, type RunId } from '../../lib/ids.ts';
-import { ITEMS_PER_ENTRY_MAX, NAME_LENGTH_MAX } from './limits.ts';
+import { ITEMS_PER_ENTRY_MAX, JOBS_PER_BATCH_MAX, NAME_LENGTH_MAX } from './limits.ts';
 import type { CellEvent, RunPhase } from './events.ts';
 
 /** The maximum length of an error message sent to another node. */
@@ -31,11 +32,20 @@ const count = whole(0, Number.MAX_SAFE_INTEGER);
  */
 export const resultVerdict = choice('accepted', 'duplicate', 'stale', 'unknown', 'needCopies');
 
+const runReply = struct({ run: count, runId: text<RunId>(NAME_LENGTH_MAX), duplicate: flag });
+const errorReply = struct({ code: text(NAME_LENGTH_MAX), message: prose(MESSAGE_LENGTH_MAX) });
+/** An occasion of a trigger started no run. */
+const skippedReply = struct({
+  reason: choice('changed', 'removed', ...skipReasons),
+  detail: prose(MESSAGE_LENGTH_MAX),
+});
+const jobReply = union({ run: runReply, error: errorReply, skipped: skippedReply });
+
 /** The reply to a command, which is returned to its proposer. */
 export const replyShape = union({
   ok: struct({}),
   session: struct({ session: count }),
-  run: struct({ run: count, runId: text<RunId>(NAME_LENGTH_MAX), duplicate: flag }),
+  run: runReply,
   /** One verdict for each item of a `results` command, in its order. */
   results: struct({ verdicts: values(resultVerdict, ITEMS_PER_ENTRY_MAX) }),
   /**
@@ -43,16 +53,17 @@ export const replyShape = union({
    * already claimed, the session has closed or the node is full.
    */
   claims: struct({ fences: values(count, CLAIMS_PER_BATCH_MAX) }),
-  error: struct({ code: text(NAME_LENGTH_MAX), message: prose(MESSAGE_LENGTH_MAX) }),
-  /** An occasion of a trigger started no run. */
-  skipped: struct({
-    reason: choice('changed', 'removed', ...skipReasons),
-    detail: prose(MESSAGE_LENGTH_MAX),
-  }),
+  error: errorReply,
+  skipped: skippedReply,
+  /** One reply for each job of a batch, in its order. */
+  jobs: struct({ replies: list(jobReply, JOBS_PER_BATCH_MAX) }),
 });
 
+export type JobReply = Infer<typeof jobReply>;
 export type ResultVerdict = Infer<typeof resultVerdict>;
 export type Reply = Infer<typeof replyShape>;
+
+export type Refusal = Extract<Reply, { type: 'error' }>;
 
 export interface Applied {
   readonly reply: Reply;
@@ -61,7 +72,7 @@ export interface Applied {
 
 export const ok: Reply = { type: 'ok' };
 
-export function refuse(code: ErrorCode, message: string): Reply {
+export function refuse(code: ErrorCode, message: string): Refusal {
   return { type: 'error', code, message };
 }
 

@@ -1,5 +1,5 @@
 /**
- * Run ids have the form `<short>-<cellId>`. The short part is the log index of the submit in base
+ * Run ids have the form `<short>-<cellId>`. The short part is the number of the run in base
  * 32, scrambled so that consecutive runs look different and a typo rarely names another run. The
  * scrambling is a bijection for each length, so short ids are unique within a cell and can be
  * decoded without a table.
@@ -22,13 +22,24 @@ function digitsFor(run: RunNumber): number {
   return digits;
 }
 
+const MASKS = Array.from(
+  { length: DIGITS_MAX + 1 },
+  (_, digits) => (1n << BigInt(5 * digits)) - 1n,
+);
+
 function maskOf(digits: number): bigint {
-  return (1n << BigInt(5 * digits)) - 1n;
+  return MASKS[digits]!;
 }
 
+/** The salt of the cell that was last asked for, which is nearly always the node's own. */
+let latest: { readonly cell: CellId; readonly salt: bigint } | undefined;
+
 function saltOf(cell: CellId, digits: number): bigint {
-  const [high, low] = new Hasher().text(cell).digest();
-  return ((BigInt(high) << 32n) | BigInt(low)) & maskOf(digits);
+  if (latest?.cell !== cell) {
+    const [high, low] = new Hasher().text(cell).digest();
+    latest = { cell, salt: (BigInt(high) << 32n) | BigInt(low) };
+  }
+  return latest.salt & maskOf(digits);
 }
 
 /** Returns the inverse of an odd number modulo a power of two, using Newton's iteration. */
@@ -67,11 +78,11 @@ function unscramble(value: bigint, salt: bigint, digits: number): bigint {
  */
 export function shortIdOf(cell: CellId, run: RunNumber): string {
   const digits = digitsFor(run);
-  let rest = scramble(BigInt(run), saltOf(cell, digits), digits);
+  let rest = Number(scramble(BigInt(run), saltOf(cell, digits), digits));
   let text = '';
   for (let i = 0; i < digits; i++) {
-    text += alphabet[Number(rest & 31n)]!;
-    rest >>= 5n;
+    text += alphabet[rest % 32]!;
+    rest = Math.floor(rest / 32);
   }
   return text;
 }

@@ -10,9 +10,12 @@ import {
   type PassthroughFields,
 } from '../../../records/module.ts';
 import { restOf } from '../../../records/run.ts';
+import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 
 const noRetry: RetrySpec = { attempts: 1, backoffMs: 0, factor: 1, jitter: false, capMs: 0 };
 
+/** The jobs of a task share its bundles. */
+const blobBundles = new WeakMap<RunSpec['bundles'], RunSpec['bundles']>();
 const noEnv = {};
 const noDescription: PassthroughFields = {};
 const noAction: ModuleAction = { type: 'run', command: '' };
@@ -76,17 +79,14 @@ export function keptConditions({ modules }: RunSpec): (position: number) => Modu
   };
 }
 
-/**
- * Returns the spec that a finished run keeps: names, dependencies, descriptive fields, parameters,
- * all of `runRest`, and references to submitted blobs.
- */
-export function summarySpec(
+/** Returns the modules that a finished run keeps: names, dependencies and descriptive fields. */
+export function summaryModules(
   spec: RunSpec,
   itemNames: (position: number) => ModuleSummary = () => noDescription,
   conditions: (position: number) => ModuleSummary = () => noDescription,
-): RunSpec {
+): ModuleSpec[] {
   const words = keptDescriptions(spec.modules);
-  const modules = spec.modules.map((module, position) =>
+  return spec.modules.map((module, position) =>
     summaryModule(module.name, module.needs, {
       ...words(module),
       ...(module.legacyName !== undefined && { legacyName: module.legacyName }),
@@ -97,12 +97,22 @@ export function summarySpec(
       ...(module.effectful && { wasEffectful: true }),
     }),
   );
+}
+
+/**
+ * Returns the spec that a finished run keeps: its reduced modules, its parameters, all of `runRest`,
+ * and references to submitted blobs.
+ */
+export function summarySpec(
+  spec: RunSpec,
+  modules: readonly ModuleSpec[] = summaryModules(spec),
+): RunSpec {
   const { name, params, bundles } = spec;
   return {
     name,
     params,
     env: noEnv,
-    bundles: Object.fromEntries(bundleBlobs(bundles)),
+    bundles: getOrCreate(blobBundles, bundles, () => Object.fromEntries(bundleBlobs(bundles))),
     modules,
     ...restOf(spec),
   };

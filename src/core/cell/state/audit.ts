@@ -12,6 +12,7 @@ import { damaged, EncodedReader, type EncodedValue } from '../../lib/encoded-val
 import { AUDIT_ENTRIES_MAX } from '../spec/limits.ts';
 import { fitOf } from '../spec/record-check.ts';
 import { recordCodecOf } from '../spec/encoding/record-encoding.ts';
+import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 
 export interface AuditEntry extends RecordedChange {
   /** The log time at which the change was recorded, in ms. */
@@ -40,8 +41,12 @@ export function addAuditEntry(log: AuditLog, entry: AuditEntry): void {
   const entries = entry.isAdmin ? log.admin : log.other;
   if (entries.has(entry.id)) return;
   entries.set(entry.id, entry);
-  if (entries.size > AUDIT_ENTRIES_MAX) entries.delete(entries.keys().next().value!);
+  if (entries.size > AUDIT_ENTRIES_MAX)
+    entries.delete(getOrCreate(oldestKeys, entries, () => entries.keys()).next().value!);
 }
+
+/** A new iterator would first walk over the places of all deleted entries, once for every job. */
+const oldestKeys = new WeakMap<object, Iterator<string, undefined>>();
 
 /** Returns all entries, oldest first. */
 export function auditEntries({ admin, other }: AuditLog): AuditEntry[] {

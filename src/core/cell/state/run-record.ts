@@ -1,10 +1,10 @@
 /** Builds the record of a run from its spec, on submission and when a snapshot is restored. */
-import type { LogIndex, NodeId, RunNumber } from '../../lib/ids.ts';
+import type { LogIndex, NodeId, RunId, RunNumber } from '../../lib/ids.ts';
 import { runToCompletion, type Slice } from '../../lib/slice.ts';
 import { newRunConditions } from './conditions.ts';
 import { requirementOf, type Requirement } from '../spec/matching.ts';
 import { childrenOf, type Children } from '../spec/needs.ts';
-import { runIdOf, shortIdOf } from '../spec/run-id.ts';
+import { shortIdOf } from '../spec/run-id.ts';
 import type { Origin } from './lineage/lineage-state.ts';
 import {
   phaseOrdinal,
@@ -18,9 +18,14 @@ import { modulePhases } from '../spec/events.ts';
 import type { EarlierExecution, ModuleSpec, RunSpec } from '../spec/types.ts';
 import { userOf } from './users/user.ts';
 import { newWavesInSlices } from './waves.ts';
+import { perTemplate } from '../batches/templates.ts';
 
 /** Building the record of one module costs this many `Slice` steps. */
 const MODULE_STEPS = 60;
+
+const graphs = perTemplate<Children>();
+/** The requirements of a template's modules, by position. The first run fills them in. */
+const sharedRequirements = perTemplate<Requirement[]>();
 
 const none: readonly never[] = [];
 const noExpansions: RunRecord['expansions'] = new Map();
@@ -37,7 +42,7 @@ export function newRun(
   return runToCompletion((slice) =>
     newRunInSlices(
       { home, number, spec, requestKey, at, revision },
-      childrenOf(spec.modules),
+      graphs(spec.modules, () => childrenOf(spec.modules)),
       slice,
     ),
   );
@@ -60,12 +65,14 @@ export function* newRunInSlices(
   slice: Slice,
 ): Generator<undefined, RunRecord> {
   const requirements = new Map<string, Requirement>();
+  const shared = sharedRequirements(spec.modules, () => []);
   const modules: ModuleRecord[] = [];
   const counts = modulePhases.map(() => 0);
+  const shortId = shortIdOf(home.cell, home.number);
   const run: Writable<RunRecord> = {
     number,
-    runId: runIdOf(home.cell, home.number),
-    shortId: shortIdOf(home.cell, home.number),
+    runId: `${shortId}-${home.cell}` as RunId,
+    shortId,
     spec,
     summary: false,
     requestKey,
@@ -122,7 +129,7 @@ export function* newRunInSlices(
     const isAlike = previous?.requires === module.requires && previous.action === module.action;
     const requirement = isAlike
       ? modules.at(-1)!.requirement
-      : internRequirement(requirements, module);
+      : (shared[index] ??= internRequirement(requirements, module));
     modules.push(newModule(run, index, module, requirement));
     counts[phaseOrdinal[firstPhase(module)]]!++;
     if (slice.spent(MODULE_STEPS)) yield undefined;

@@ -17,6 +17,29 @@ export interface TableState {
   sharedRevision: LogIndex;
 }
 
+/** Most versions are replaced before a snapshot or a merge needs their text, so it is made then. */
+class CombinedVersion<Name extends TableName> implements Version {
+  readonly count = 1;
+  readonly replaced = [];
+  readonly table: Name;
+  readonly combined: ValueOf<Name>;
+  #value: string | undefined;
+  #id: string | undefined;
+
+  constructor(table: Name, combined: ValueOf<Name>) {
+    this.table = table;
+    this.combined = combined;
+  }
+
+  get value(): string {
+    return (this.#value ??= encodeValue(this.table, this.combined));
+  }
+
+  get id(): string {
+    return (this.#id ??= new Hasher().text(this.value).hex());
+  }
+}
+
 const decoded = new WeakMap<Version, unknown>();
 
 /** Returns the values of a row. There are several only during a merge. */
@@ -26,6 +49,7 @@ export function copiesAt<Name extends TableName>(
   key: string,
 ): ValueOf<Name>[] {
   return (tables[table].rows.get(key)?.[0]?.versions ?? []).map((version) => {
+    if (version instanceof CombinedVersion) return version.combined as ValueOf<Name>;
     if (!decoded.has(version)) decoded.set(version, decodeValue(table, version.value));
     return decoded.get(version) as ValueOf<Name>;
   });
@@ -37,9 +61,7 @@ export function storeCombined<Name extends TableName>(
   key: string,
   combined: ValueOf<Name>,
 ): void {
-  const value = encodeValue(table, combined);
-  const version = { id: new Hasher().text(value).hex(), count: 1, value, replaced: [] };
-  decoded.set(version, combined);
+  const version = new CombinedVersion(table, combined);
   state.tables[table].rows.set(key, [{ id: key, at: 0, versions: [version] }]);
   state.sharedRevision = state.appliedIndex;
 }

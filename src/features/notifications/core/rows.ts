@@ -5,6 +5,7 @@
 import type { CellState } from '../../../core/cell/state/state.ts';
 import { createRow, deleteRows, type Row } from '../../../core/cell/tables/table.ts';
 import { decodeValue, encodeValue, type ValueOf } from '../../../core/cell/tables/values.ts';
+import { lastNumber } from '../../../core/cell/batches/numbers.ts';
 
 type Written = 'outbox' | 'streaks' | 'burstSummaries' | 'undelivered';
 
@@ -41,7 +42,7 @@ export function write<Name extends Written>(
   table: Name,
   key: string,
   value: ValueOf<Name>,
-  id = `${state.cellId} ${state.appliedIndex} ${key}`,
+  id = `${state.cellId} ${lastNumber(state)} ${key}`,
 ): void {
   const at = state.tables[table].rows.get(key)?.[0]?.at ?? state.now;
   createRow(state.tables[table], key, id, encodeValue(table, value), at);

@@ -15,7 +15,7 @@ import {
 } from '../../../records/automation/trigger-limits.ts';
 import type { Occasion, SkipReason, Subject } from '../../../records/automation/trigger.ts';
 import { Hasher } from '../../../core/lib/hash.ts';
-import { runOfEntry, type CellId, type RunId } from '../../../core/lib/ids.ts';
+import { type CellId, type RunId } from '../../../core/lib/ids.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
 import { oweFinalStatus, owePendingStatus } from '../../notifications/core/statuses.ts';
 import { fitWords } from '../../../core/text/phrase.ts';
@@ -79,7 +79,7 @@ import { decodeStoredRun } from '../../../core/cell/occasions/stored-run.ts';
 import { workOfOccasion } from '../../../core/cell/occasions/subject.ts';
 import { withAlignedValues } from '../../../core/cell/state/failed-values/rule.ts';
 import { endPauses, withdrawTime } from './withdrawals.ts';
-import { storeJob } from '../../../core/cell/rules/backlog/accept.ts';
+import { fitsLane, laneOfRun, storeJob } from '../../../core/cell/rules/backlog/accept.ts';
 import { firedRun } from '../../../core/cell/occasions/fired-run.ts';
 import { withJobSettings } from '../../../core/cell/spec/job-settings.ts';
 import { submittedTaskOf } from '../../../core/cell/spec/submitted-task.ts';
@@ -89,10 +89,16 @@ import { countBesideKept, keepDelivery, keepsDeliveries } from './kept-deliverie
 import { failDelivery } from './problem-runs.ts';
 import { supports } from '../../../core/cell/spec/level.ts';
 import { rememberJob, startedJob } from '../../../core/cell/state/requests/started-jobs.ts';
+import { lastNumber } from '../../../core/cell/batches/numbers.ts';
+import { applyEach } from '../../../core/cell/batches/apply.ts';
+import { firesOf } from '../../../core/cell/batches/commands.ts';
+import { Lane } from '../../../core/cell/state/backlog/lane.ts';
 
 const isSeenFile = fitOf(seenFile);
 
 export interface Fire extends CommandOf<'fire'> {
+  /** Is shared by the jobs of one entry. `lane` is where the latest record of them was stored. */
+  readonly batch?: { lane?: Lane };
   /** Set if a backfill asks for the run, which then leaves the trigger's other runs alone. */
   readonly isBackfill?: true;
   /** Set for a delivery during a pause, whose run waits for the resume. */
@@ -125,6 +131,12 @@ export function fire(state: CellState, command: Fire): Applied {
   return applied;
 }
 
+export function fireJobs(state: CellState, batch: CommandOf<'fireJobs'>): Applied {
+  const shared: Fire['batch'] = {};
+  const jobs = firesOf(batch).map((job) => Object.assign(job, { batch: shared }));
+  return applyEach(state, jobs, fire);
+}
+
 /** Starts a job for a task, unless its run or one that this repairs has already started it. */
 function fireForTask(state: CellState, command: Fire, parent: RunRecord): Applied {
   const key = occasionKey(command.row, command.kind, command.occasion);
@@ -143,7 +155,7 @@ function fireOccasion(state: CellState, command: Fire): Applied {
     return only(refuse('REQUEST_INVALID', 'the occasion of a schedule must be a time'));
   if (!occasion.isWellFormed()) return only(refuse('REQUEST_INVALID', 'the occasion is not valid'));
   const earlier = kind === 'schedule' ? undefined : earlierRun(state, command);
-  if (earlier !== undefined) {
+  if (earlier !== undefined && !(command.batch && mutant(state.hooks, 'job-of-batch-repeated'))) {
     closeFetch(state, id, { kind, id: occasion });
     return only(earlier);
   }
@@ -401,6 +413,9 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
   const admission = isJob ? admissionOf(state, command, given, held !== undefined) : 'run';
   if (typeof admission === 'number')
     return skip(state, command, 'full', { detail: String(admission) });
+  const known = admission === 'record' ? command.batch?.lane : undefined;
+  if (known !== undefined && fitsLane(state, known, job!))
+    return store(state, known, command, requestKey);
   const live = isAlone || isJob ? [] : liveRunsOf(state, row.id);
   const isBesideJobs = ignoresJobs(state, row, command);
   const earlier =
@@ -450,34 +465,29 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
   const problem = specProblem(spec);
   if (problem !== undefined) return skip(state, command, 'refused', { detail: problem.message });
 
-  const number = runOfEntry(state.appliedIndex);
+  const number = lastNumber(state);
   const origin = sharedOrigin(state, command);
   const home = origin ?? { cell: state.cellId as CellId, number };
   // A record is ordered by the wall clock, even if the nodes have not agreed on one yet.
   const wall = command.agreedWall ?? (admission === 'record' ? command.wall : undefined);
   const aligned = withAlignedValues(state.level, withDueTime(spec, wall));
   const run = newRun(home, number, aligned, requestKey, state.now, state.appliedIndex);
+  if (admission === 'record') {
+    const hasLegacyKeys = legacyKeys === true;
+    const request = { base: base!, settings: job!, version: row.versions[0], by, hasLegacyKeys };
+    const lane = laneOfRun(state, run, request);
+    if (lane instanceof Lane) return store(state, lane, command, requestKey);
+    return skip(state, command, 'refused', { detail: lane.message });
+  }
   const shared = kind !== 'manual' && !mutant(state.hooks, 'triggered-run-not-shared');
   if (origin !== undefined) setOrigins(state, number, [origin]);
   const request = { requestKey, spec, ...(legacyKeys && { legacyKeys }), ...(by && { by }) };
-  const { reply, events } =
-    admission === 'record'
-      ? storeJob(state, run, {
-          base: base!,
-          settings: job!,
-          version: row.versions[0],
-          by,
-          hasLegacyKeys: legacyKeys === true,
-        })
-      : submit(
-          state,
-          { type: 'submit', now: state.now, ...request },
-          Object.assign(run, { shared }),
-          {
-            replaces: !isAlone,
-            isHeld,
-          },
-        );
+  const { reply, events } = submit(
+    state,
+    { type: 'submit', now: state.now, ...request },
+    Object.assign(run, { shared }),
+    { replaces: !isAlone, isHeld },
+  );
   if (reply.type === 'error') {
     setOrigins(state, number, []);
     return skip(state, command, 'refused', { detail: reply.message });
@@ -508,6 +518,14 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
           'replaced',
         );
   return { reply, events };
+}
+
+function store(state: CellState, lane: Lane, command: Fire, requestKey: string): Applied {
+  const { row, occasion, job, by, batch, wall: time, agreedWall: wall = time } = command;
+  const applied = storeJob(state, lane, { requestKey, occasion, settings: job!, by, time, wall });
+  if (batch !== undefined) batch.lane = lane;
+  record(state, row, { ...entryOf(command), run: applied.reply.runId });
+  return applied;
 }
 
 /**

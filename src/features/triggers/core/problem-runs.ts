@@ -12,10 +12,11 @@ import { newRun } from '../../../core/cell/state/run-record.ts';
 import { isRunFinal, type CellState } from '../../../core/cell/state/state.ts';
 import type { Row } from '../../../core/cell/tables/table.ts';
 import { Hasher } from '../../../core/lib/hash.ts';
-import { runOfEntry, type CellId } from '../../../core/lib/ids.ts';
+import { type CellId } from '../../../core/lib/ids.ts';
 import type { Occasion } from '../../../records/automation/trigger.ts';
 import { ownRunOf } from './jobs.ts';
 import { standInRun, UNPREPARED_PREFIX } from './occasions/stand-ins.ts';
+import { lastNumber } from '../../../core/cell/batches/numbers.ts';
 
 /**
  * Makes the failed run of a delivery whose sender may have been told that it is pending. It has an
@@ -40,7 +41,7 @@ export function failDelivery(
     queued: false,
   });
   const requestKey = occasionKey(row.id, 'webhook', occasion);
-  const number = runOfEntry(state.appliedIndex);
+  const number = lastNumber(state);
   const home = { cell: state.cellId as CellId, number };
   const run = newRun(home, number, spec, requestKey, state.now, state.appliedIndex);
   const applied = submit(state, { type: 'submit', now: state.now, requestKey, spec }, run);

@@ -2,7 +2,7 @@
 import { recordAlert } from './alerts.ts';
 import { stepBackfill } from './backfill/step.ts';
 import { addBackfill, cancelBackfills } from './backfill/write.ts';
-import { fire } from './fire.ts';
+import { fire, fireJobs } from './fire.ts';
 import { markTrigger } from './marks.ts';
 import { forgetFiles } from './seen-files.ts';
 import { reportWatcher } from './watchers.ts';
@@ -11,6 +11,7 @@ import { writeTrigger } from './write.ts';
 export const triggerRules = {
   trigger: writeTrigger,
   fire,
+  fireJobs,
   backfill: addBackfill,
   backfillCancel: cancelBackfills,
   backfillStep: stepBackfill,

@@ -1,6 +1,6 @@
 /** Starts a trigger's run for a client of the API, or for a task. */
 import * as z from 'zod';
-import { SkeinError } from '../../../errors.ts';
+import { isSkeinError, SkeinError } from '../../../errors.ts';
 import { paramsAsText } from '../../../pipeline/params/as-text.ts';
 import { REF_LENGTH_MAX } from '../../../pipeline/text/ref-names.ts';
 import { fireTrigger, triggerToStart } from '../io/fire-trigger.ts';
@@ -11,7 +11,7 @@ import type { TriggerToStart } from '../../../runtime/api/triggers.ts';
 import { values } from '../../../http/views/common.ts';
 import { jobFields } from '../../../pipeline/jobs/job-fields.ts';
 import { checkTakesOptions } from '../../../pipeline/jobs/with-job-options.ts';
-import type { FireRequest, TriggerApi } from '../../../runtime/api.ts';
+import type { FireAnswer, FireRequest, TriggerApi } from '../../../runtime/api.ts';
 import type { NodeBlobs } from '../../../io/blobs/node-blobs.ts';
 import type { SecretReader } from '../../../runtime/secrets/trigger-secrets.ts';
 import type { Changes } from '../io/recompile.ts';
@@ -41,6 +41,12 @@ export interface RunServices {
   readonly secretOf?: SecretReader | undefined;
 }
 
+interface Started {
+  readonly runId: RunId;
+  readonly duplicate: boolean;
+  readonly task?: string;
+}
+
 interface RunRequest extends Pick<Changes, 'plainParams'>, Pick<FireRequest, 'parent'> {
   /** The trigger, or its name or ID. */
   readonly trigger: TriggerToStart | string;
@@ -54,7 +60,7 @@ interface RunRequest extends Pick<Changes, 'plainParams'>, Pick<FireRequest, 'pa
 export async function runByHand(
   { triggers, blobs, secretOf }: RunServices,
   { trigger: named, body, plainParams, caller, requestKey, isAbandoned, parent }: RunRequest,
-): Promise<{ readonly runId: RunId; readonly duplicate: boolean; readonly task?: string }> {
+): Promise<Started> {
   const trigger = typeof named === 'string' ? await triggerToStart(triggers, named) : named;
   const options = jobFields(body ?? {});
   if (caller !== undefined) checkStart(caller, trigger, body?.params, body?.ref, options);
@@ -82,8 +88,15 @@ export async function runByHand(
         { occasion, ...sender, expectedVersion, ...(parent !== undefined && { parent }) },
         { params: given, options, plainParams, secretOf },
       );
+  const started = startedOf(trigger, answer);
+  if (isSkeinError(started)) throw started;
+  return started;
+}
+
+/** Returns what a client is told of a trigger's answer. */
+export function startedOf(trigger: TriggerToStart, answer: FireAnswer): Started | SkeinError {
   if (answer.outcome === 'skipped')
-    throw new SkeinError(
+    return new SkeinError(
       'REQUEST_INVALID',
       `trigger ${trigger.name} started no run: ${answer.message}`,
       { status: 409 },

@@ -39,6 +39,7 @@ import {
 } from '../../../http/submissions/job-batch.ts';
 import { operation } from '../../../http/server/operation.ts';
 import { runBodySchema, runByHand } from './run-by-hand.ts';
+import { jobStarterOf } from './job-starter.ts';
 
 const ONLY_BY_HAND: TriggerSettings = { schedule: [], overlap: 'default', catchUpMs: 0 };
 
@@ -255,9 +256,8 @@ export const triggerOperations = [
       const trigger = await triggerToStart(triggers, params.trigger);
       const sender = { caller: callerOf(request), isAbandoned: write.isAbandoned };
       checkStart(sender.caller, trigger);
-      return startJobs(request, trigger.spec, jobs, ({ requestKey, ...body }) =>
-        runByHand({ triggers, blobs, secretOf }, { trigger, body, requestKey, ...sender }),
-      );
+      const starter = jobStarterOf({ triggers, blobs, secretOf }, trigger, sender);
+      return startJobs(request, trigger.spec, jobs, starter);
     },
   }),
   operation('POST /api/v1/triggers', {

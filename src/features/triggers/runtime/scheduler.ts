@@ -103,7 +103,8 @@ export class Scheduler implements Duty {
     const { type } = request;
     // Times that are due must be in the log before a write that changes their trigger.
     if (type === 'trigger') this.#init.tickNow(this);
-    if ((type === 'trigger' || type === 'fire') && this.#init.holdOf(this) === 'restart')
+    const namesTrigger = type === 'trigger' || type === 'fire' || type === 'fireJobs';
+    if (namesTrigger && this.#init.holdOf(this) === 'restart')
       this.#fireDespiteRestart(request.name);
     // The end of a merge releases the imported runs, so withdrawals must precede it in the log.
     if (type === 'closed') this.withdrawUnscheduled();

@@ -22,6 +22,7 @@ import type {
   FireAnswer,
   FireRequest,
   FollowDefinition,
+  JobsRequest,
   ManualBuild,
   PutTriggerOptions,
   ReportAnswer,
@@ -41,6 +42,7 @@ import { RepositoryApi } from '../../repositories/runtime/repository-api.ts';
 import { encodeRun, tooLarge } from './encode-run.ts';
 import { skipMessage } from './views.ts';
 import { submittedTaskOf } from '../../../core/cell/spec/submitted-task.ts';
+import { sendInBatches } from '../../../runtime/client/job-batches.ts';
 
 type Write = Extract<ClientRequest, { type: 'trigger' }>;
 
@@ -198,6 +200,22 @@ export class RuntimeTriggerApi implements TriggerApi {
     return answerOf(await this.#request(fire, request, spec));
   }
 
+  async fireJobs(request: JobsRequest): Promise<(FireAnswer | SkeinError | undefined)[]> {
+    const { trigger, version, by } = request;
+    const head = {
+      type: 'fireJobs',
+      name: trigger.name,
+      row: trigger.id,
+      version,
+      ...(by && { by }),
+    } as const;
+    const all = request.jobs.map(({ key, job }) => ({ occasion: occasionId(key), job }));
+    const outcomes = await sendInBatches(this.#runtime, all, (jobs) =>
+      this.#request({ ...head, jobs }, request),
+    );
+    return outcomes.map((one) => (one === undefined || isSkeinError(one) ? one : answerOf(one)));
+  }
+
   follow(
     name: string,
     definition: FollowDefinition,
@@ -238,7 +256,7 @@ export class RuntimeTriggerApi implements TriggerApi {
   }
 
   #request(
-    request: Extract<ClientRequest, { type: 'trigger' | 'fire' }>,
+    request: Extract<ClientRequest, { type: 'trigger' | 'fire' | 'fireJobs' }>,
     { isAbandoned, isAdmin = true }: WriteOptions,
     spec?: RunSpec,
   ): Promise<Reply> {

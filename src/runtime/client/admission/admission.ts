@@ -4,6 +4,7 @@ import { SkeinError } from '../../../errors.ts';
 import type { NodeContext } from '../../context.ts';
 import { Lanes, type Queued } from './lanes.ts';
 import { AdmissionWindow } from './window.ts';
+import { JOBS_PER_BATCH_MAX } from '../../../core/cell/spec/limits.ts';
 
 /** Time that a new run waits for a busy cluster before it is refused with 429. @limit http */
 export const ADMISSION_WAIT_MS = 15_000;
@@ -23,7 +24,7 @@ const SILENCE_MS = 5000;
 /** A cluster that has become available again counts as recovering for this long. */
 const RECOVERY_MS = 3000;
 
-/** A request that starts a run. */
+/** A request that starts runs. */
 export interface Start extends Queued {
   /** Sends the request. `Admission.ended` must follow. */
   send(): void;
@@ -55,6 +56,8 @@ export class Admission {
   readonly #flights = new Map<Start, Flight>();
   readonly #flightsOfLane = new Map<string, number>();
   readonly #begun = new WeakSet<object>();
+  /** The number of runs in all flights. */
+  #flying = 0;
   #window = new AdmissionWindow();
   #repliedAt = -Infinity;
   /** The time of the first reply after the last silence. */
@@ -69,7 +72,7 @@ export class Admission {
 
   /** The number of requests that have not been sent yet. */
   get waiting(): number {
-    return this.#lanes.size + this.#overdue.size;
+    return this.#waiting.size + this.#overdue.size;
   }
 
   /** Whether requests have had to wait lately, in a cluster that still commits. */
@@ -77,19 +80,30 @@ export class Admission {
     return this.#context.now() - Math.min(this.#queuedAt, this.#repliedAt) < ANSWER_MS_MAX;
   }
 
+  /** Returns the size of a batch of which two fit in the window, so that their commits overlap. */
+  batchSize(): number {
+    this.#forgetOldWindow();
+    return Math.min(Math.floor(this.#window.size / 2), JOBS_PER_BATCH_MAX);
+  }
+
+  /** The cluster may have become slower since the last burst. */
+  #forgetOldWindow(): void {
+    const isIdle = this.#flights.size + this.waiting === 0;
+    const isSilent = this.#context.now() - this.#repliedAt > SILENCE_MS;
+    if (isIdle && isSilent) this.#window = new AdmissionWindow();
+  }
+
   /** Sends, queues or refuses a request. */
   add(start: Start): void {
-    const { lane, batch } = start;
+    const { lane, batch, size } = start;
     const now = this.#context.now();
-    const isIdle = this.#flights.size + this.waiting === 0;
-    // The cluster may have become slower since the last burst.
-    if (isIdle && now - this.#repliedAt > SILENCE_MS) this.#window = new AdmissionWindow();
+    this.#forgetOldWindow();
     if (this.#hasPlaceFor(lane)) return this.#send(start);
-    if (this.#lanes.sizeOf(lane) >= WAITING_PER_LANE_MAX || this.waiting >= WAITING_MAX)
+    if (this.#lanes.sizeOf(lane) >= WAITING_PER_LANE_MAX || this.#lanes.size >= WAITING_MAX)
       return start.refuse(busy());
     const queue = mutant(this.#context.init, 'tasks-share-a-lane') ? '' : lane;
     const since = this.#lanes.firstOf(queue, batch)?.since ?? now;
-    const waiting: Waiting = { lane: queue, batch, start, since };
+    const waiting: Waiting = { lane: queue, batch, size, start, since };
     this.#waiting.set(start, waiting);
     this.#lanes.add(waiting);
   }
@@ -108,8 +122,8 @@ export class Admission {
     const flight = this.#flights.get(start);
     if (flight === undefined) return;
     this.#flights.delete(start);
-    this.#countFlight(start.lane, -1);
-    if (wasCommitted) this.#timeCommit(flight);
+    this.#countFlight(start.lane, -start.size);
+    if (wasCommitted) this.#timeCommit(flight, start.size);
     this.#fillSoon();
   }
 
@@ -149,7 +163,7 @@ export class Admission {
 
   #hasPlaceFor(lane: string): boolean {
     if (mutant(this.#context.init, 'starts-unlimited')) return true;
-    const free = this.#window.size - this.#flights.size;
+    const free = this.#window.size - this.#flying;
     if (free > 0 && this.#lanes.size === 0) return true;
     if (mutant(this.#context.init, 'tasks-share-a-lane')) return false;
     const isQuiet = !this.#flightsOfLane.has(lane) && this.#lanes.sizeOf(lane) === 0;
@@ -162,22 +176,23 @@ export class Admission {
       sentAt: this.#context.now(),
       sizeAtStart: this.#window.size,
     });
-    this.#countFlight(start.lane, 1);
+    this.#countFlight(start.lane, start.size);
     this.#begun.add(start.batch);
     start.send();
   }
 
   #countFlight(lane: string, change: number): void {
+    this.#flying += change;
     const count = (this.#flightsOfLane.get(lane) ?? 0) + change;
     if (count === 0) this.#flightsOfLane.delete(lane);
     else this.#flightsOfLane.set(lane, count);
   }
 
-  #timeCommit({ sentAt, sizeAtStart }: Flight): void {
+  #timeCommit({ sentAt, sizeAtStart }: Flight, runs: number): void {
     const now = this.#context.now();
     if (now - this.#repliedAt > SILENCE_MS) this.#repliesSince = now;
     this.#repliedAt = now;
-    this.#window.committed({ tookMs: now - sentAt, sizeAtStart, isFull: this.waiting > 0 });
+    this.#window.committed({ tookMs: now - sentAt, sizeAtStart, isFull: this.waiting > 0, runs });
   }
 
   /** The places that one commit frees are filled together, so that they share the next. */
@@ -186,7 +201,7 @@ export class Admission {
     this.#isFillDue = true;
     this.#context.defer(() => {
       this.#isFillDue = false;
-      while (this.#flights.size < this.#window.size && this.#lanes.size > 0) {
+      while (this.#flying < this.#window.size && this.#lanes.size > 0) {
         const { start, since } = this.#lanes.take()!;
         this.#waiting.delete(start);
         this.#send(start, since);

@@ -7,13 +7,15 @@ const RERUNS = '';
 
 /**
  * Returns undefined for a request that is sent at once.
- * @param submitted The run of a `submit`.
+ * @param submitted The run of a `submit` or `submitJobs`.
  */
 export function laneOf(
   request: ClientRequest,
   submitted: { readonly name: string; readonly bytes: Uint8Array },
 ): string | undefined {
   if (request.type === 'fire') return request.kind === 'manual' ? request.name : undefined;
+  if (request.type === 'fireJobs') return request.name;
+  if (request.type === 'submitJobs') return submitted.name;
   if (request.type === 'rerun') return RERUNS;
   // A large run is paced by its transfer, whose time says nothing about commits.
   if (request.type === 'submit' && submitted.bytes.length <= SLICE_BYTES) return submitted.name;

@@ -4,8 +4,10 @@ import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 export interface Queued {
   /** The task or pipeline. */
   readonly lane: string;
-  /** It is the same for all requests of one batch. */
+  /** It is the same for all requests that one HTTP request has caused. */
   readonly batch: object;
+  /** The number of runs that the request starts. */
+  readonly size: number;
 }
 
 interface Lane<Item> {
@@ -20,6 +22,7 @@ export class Lanes<Item extends Queued> {
   readonly #lanes = new Map<string, Lane<Item>>();
   #size = 0;
 
+  /** The number of runs that wait. */
   get size(): number {
     return this.#size;
   }
@@ -35,17 +38,18 @@ export class Lanes<Item extends Queued> {
   add(item: Item): void {
     const lane = getOrCreate(this.#lanes, item.lane, () => ({ batches: new Map(), size: 0 }));
     getOrCreate(lane.batches, item.batch, () => new Set()).add(item);
-    lane.size++;
-    this.#size++;
+    lane.size += item.size;
+    this.#size += item.size;
   }
 
   delete(item: Item): void {
     const lane = this.#lanes.get(item.lane);
     const batch = lane?.batches.get(item.batch);
     if (lane === undefined || batch?.delete(item) !== true) return;
-    this.#size--;
+    this.#size -= item.size;
     if (batch.size === 0) lane.batches.delete(item.batch);
-    if (--lane.size === 0) this.#lanes.delete(item.lane);
+    lane.size -= item.size;
+    if (lane.size === 0) this.#lanes.delete(item.lane);
   }
 
   /** Removes and returns the next item. Its lane goes to the back. */

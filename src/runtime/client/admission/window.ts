@@ -19,6 +19,8 @@ export interface TimedCommit {
   readonly sizeAtStart: number;
   /** Whether other requests are waiting for a place. */
   readonly isFull: boolean;
+  /** The number of runs in the request. */
+  readonly runs: number;
 }
 
 export class AdmissionWindow {
@@ -30,14 +32,14 @@ export class AdmissionWindow {
   }
 
   /**
-   * A full window grows by one with each reply, and so doubles with each commit. It never exceeds
+   * A full window grows by one with each answered run, and so doubles with each commit. It never exceeds
    * the size at which this commit would have taken the target time.
    */
-  committed({ tookMs, sizeAtStart, isFull }: TimedCommit): void {
+  committed({ tookMs, sizeAtStart, isFull, runs }: TimedCommit): void {
     this.#quickestMs = Math.min(this.#quickestMs, tookMs);
     const targetMs = Math.min(QUICKEST_FACTOR * this.#quickestMs + ADDED_MS, TARGET_MS_MAX);
     const fitting = tookMs > 0 ? Math.floor((sizeAtStart * targetMs) / tookMs) : Infinity;
-    const wanted = isFull ? this.#size + 1 : this.#size;
+    const wanted = isFull ? this.#size + runs : this.#size;
     this.#size = Math.max(WINDOW_MIN, Math.min(wanted, fitting, WINDOW_MAX));
   }
 }

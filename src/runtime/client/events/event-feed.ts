@@ -24,6 +24,7 @@ import {
 } from './run-event.ts';
 import { runOrJob } from '../../../core/cell/job-views/view.ts';
 import { eventsOfStoredJobs, withStoredJobs } from './job-events.ts';
+import { entryOfNumber, firstNumberAt } from '../../../core/cell/batches/numbers.ts';
 
 /** The number of events retained for watchers that subscribe late or reconnect. */
 const EVENTS_MAX = 50_000;
@@ -287,8 +288,10 @@ export class EventFeed {
     const next = appliedIndex + 1;
     const retained = Math.ceil((this.#whole + 1) / EVENTS_PER_ENTRY) - lineage.eventShift;
     const affordable = next - awaited * REPLAYED_ENTRIES_PER_RUN;
-    const run = Math.min(next, Math.max(wanted, retained, affordable));
-    return { run, after: (run + lineage.eventShift) * EVENTS_PER_ENTRY - 1 };
+    const needed = entryOfNumber(state, wanted);
+    const index = Math.min(next, Math.max(needed, retained, affordable));
+    const run = index === needed ? wanted : firstNumberAt(state, index);
+    return { run, after: (index + lineage.eventShift) * EVENTS_PER_ENTRY - 1 };
   }
 
   /**
@@ -306,11 +309,11 @@ export class EventFeed {
     this.#state = state;
     const all = new Slice(Infinity);
     while (this.#unread.length > 0) this.#read(all);
-    // A run's number is the log index of its submission, so the run has no earlier events.
+    // A run has no events before the entry that has created it.
     const from =
       after === undefined
         ? newestSequence(state)
-        : Math.max(after, runOfTopic(run) * EVENTS_PER_ENTRY - 1, 0);
+        : Math.max(after, entryOfNumber(state, runOfTopic(run)) * EVENTS_PER_ENTRY - 1, 0);
     const topic = this.#topics.get(run) ?? new Topic(run);
     this.#topics.set(run, topic);
     const watcher: Watcher = {

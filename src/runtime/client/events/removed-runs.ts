@@ -7,6 +7,7 @@ import { findTombstone } from '../../../core/cell/state/lineage/tombstones.ts';
 import type { CellId, RunId, RunNumber } from '../../../core/lib/ids.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
 import { SkeinError } from '../../../errors.ts';
+import { lastNumber } from '../../../core/cell/batches/numbers.ts';
 
 /** A run, and the place where a client last saw it. */
 export type SeenRun = readonly [runId: RunId, requestKey: string, cell: string, number: RunNumber];
@@ -37,8 +38,7 @@ function isRemoved(state: CellState, [runId, requestKey, cell, number]: SeenRun)
   if (findRunOrJob(state, runId) !== undefined || mutant(state.hooks, 'removed-run-awaited'))
     return false;
   if (mutant(state.hooks, 'unmerged-run-removed')) return true;
-  // A run's number is the log index at which it entered the cell.
-  if (cell === state.cellId) return number <= state.appliedIndex;
+  if (cell === state.cellId) return number <= lastNumber(state);
   const { former, divergedCells } = state.lineage;
   if (divergedCells.size === 0 && former.some(({ id }) => id === cell)) return true;
   const id = parseRunId(runId);

@@ -34,7 +34,7 @@ import {
   type RunRecord,
 } from '../../../core/cell/state/state.ts';
 import { awaitsCondition } from '../../../core/cell/state/waves.ts';
-import { runOfEntry, type CellId } from '../../../core/lib/ids.ts';
+import { type CellId } from '../../../core/lib/ids.ts';
 import type { Slice } from '../../../core/lib/slice.ts';
 import { explainCache, type CacheExplanation } from '../../../core/plan/explain/cache.ts';
 import { SkeinError, type ErrorCode } from '../../../errors.ts';
@@ -51,6 +51,7 @@ import {
 } from '../../pins/predicted-packages.ts';
 import { reportedNote } from '../../../core/cell/state/names/titled-note.ts';
 import { awaitedRows } from '../../../core/cell/state/lists/row-waits.ts';
+import { lastNumber } from '../../../core/cell/batches/numbers.ts';
 
 /** Looking up one module costs this many `Slice` steps. */
 const MODULE_STEPS = 200;
@@ -78,7 +79,7 @@ export function* dryRun(
   if (feature !== undefined) return needsNewer(feature);
   // A wave barrier would only hide what can be known about later waves.
   const { policy: _policy, occasion: _occasion, ...spec } = withAlignedValues(state.level, given);
-  const number = runOfEntry(state.appliedIndex + 1);
+  const number = lastNumber(state) + 1;
   const home = { cell: state.cellId as CellId, number };
   const init = { home, number, spec, requestKey: '', at: state.now, revision: 0 };
   const run = yield* newRunInSlices(init, checked, slice);

@@ -5,8 +5,9 @@
 import { filesOfRow, submittedRows } from '../../../core/cell/spec/lists/rows.ts';
 import { specOf } from '../../../core/cell/state/accessors.ts';
 import type { CellState, ModuleRecord } from '../../../core/cell/state/state.ts';
-import type { LogIndex, NodeId } from '../../../core/lib/ids.ts';
+import type { NodeId, RunNumber } from '../../../core/lib/ids.ts';
 import type { NodeContext } from '../../context.ts';
+import { lastNumber } from '../../../core/cell/batches/numbers.ts';
 
 /** The last message from a node. Only the wall clock advances while this host is suspended. */
 interface Contact {
@@ -26,17 +27,17 @@ export class FirstExecutions {
   readonly #init: FirstExecutionsInit;
   /** The nodes that have a session, with the longest silence first. */
   readonly #contacts = new Map<NodeId, Contact>();
-  /** Runs submitted up to this index may have executions that the log does not show. */
-  #disturbedAt: LogIndex;
+  /** Runs up to this number may have executions that the log does not show. */
+  #disturbedAt: RunNumber;
   /** Every merge changes this value. */
   #eventShift: number;
   #hasConfirmed = false;
 
   constructor(init: FirstExecutionsInit) {
     this.#init = init;
-    const { appliedIndex, lineage, sessionOfNode } = init.state();
+    const { lineage, sessionOfNode } = init.state();
     // An election, a takeover and a restore all create a new leader.
-    this.#disturbedAt = appliedIndex;
+    this.#disturbedAt = lastNumber(init.state());
     this.#eventShift = lineage.eventShift;
     for (const node of sessionOfNode.keys()) this.heard(node);
   }
@@ -54,7 +55,7 @@ export class FirstExecutions {
   }
 
   /** The field of a keepalive reply that renews the confirmations of later runs. */
-  keepaliveField(): { readonly disturbedAt?: LogIndex } {
+  keepaliveField(): { readonly disturbedAt?: RunNumber } {
     if (!this.#hasConfirmed) return {};
     this.#checkSilence();
     return { disturbedAt: this.#disturbedAt };
@@ -80,7 +81,7 @@ export class FirstExecutions {
   }
 
   disturbed(): void {
-    this.#disturbedAt = this.#init.state().appliedIndex;
+    this.#disturbedAt = lastNumber(this.#init.state());
   }
 
   #checkSilence(): void {

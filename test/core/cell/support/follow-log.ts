@@ -150,6 +150,8 @@ function compare(
     case 'limitSecret':
     case 'trigger':
     case 'fire':
+    case 'fireJobs':
+    case 'submitJobs':
     case 'revisions':
     case 'build':
     case 'forgetFiles':

@@ -175,7 +175,7 @@ function firstNumberOf(state: CellState, run: RunRecord): RunNumber {
   const { cell, number } = originOf(state, run.number);
   const isOwn =
     cell === state.cellId ||
-    state.lineage.former.some(({ id, agreed }) => id === cell && number <= agreed);
+    state.lineage.former.some(({ id, agreedRun }) => id === cell && number <= agreedRun);
   return isOwn && number < run.number ? number : run.number;
 }
 

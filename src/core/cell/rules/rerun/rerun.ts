@@ -8,7 +8,7 @@ import { hasStoredFiles } from '../../state/files/copies.ts';
 import { isDelivered } from '../../state/files/delivery.ts';
 import { storedLength } from '../../state/files/execution-log.ts';
 import { assert } from '../../../lib/assert.ts';
-import { runOfEntry, type LogIndex } from '../../../lib/ids.ts';
+import { type LogIndex } from '../../../lib/ids.ts';
 import type { Slice } from '../../../lib/slice.ts';
 import { wholeBytes } from '../../../lib/patched-bytes.ts';
 import { inheritedPins, mixedUsers } from '../../images/pins.ts';
@@ -55,6 +55,7 @@ import { changed } from '../../../../records/level.ts';
 import { independentNeeds } from '../../spec/lists/independent-rows.ts';
 import { repairedProblem, unlessRepaired, withRepairs } from '../../state/requests/repairs.ts';
 import { withContinuedKeys, withOwnKeys } from './continued-keys.ts';
+import { numberOfEntry } from '../../batches/numbers.ts';
 
 type Rerun = CommandOf<'rerun'>;
 
@@ -120,8 +121,8 @@ export function* prepareRerun(
   );
   const run: Writable<RunRecord> = yield* newRunInSlices(
     {
-      home: { cell: state.cellId, number: runOfEntry(index) },
-      number: runOfEntry(index),
+      home: { cell: state.cellId, number: numberOfEntry(state, index, command) },
+      number: numberOfEntry(state, index, command),
       spec: withAlignedValues(
         state.level,
         withCodeOfRerun(state, withTrustOfRerun(state, repeated, before), before),

@@ -1,20 +1,21 @@
 /** What a cell has seen of the jobs of other cells. A job that it has seen and lacks is gone for good. */
 import { trimOldest } from '../../../lib/collections/trim-oldest.ts';
-import { runOfEntry, type CellId, type RunNumber } from '../../../lib/ids.ts';
+import { type CellId, type RunNumber } from '../../../lib/ids.ts';
 import type { Origin } from '../lineage/lineage-state.ts';
 import type { CellState } from '../state.ts';
+import { lastNumber } from '../../batches/numbers.ts';
 
 /** The number of cells that are remembered. Each takeover and each merge adds one. */
 const CELLS_SEEN_MAX = 1000;
 
 export function hasSeen(state: CellState, { cell, number }: Origin): boolean {
-  const upTo = cell === state.cellId ? state.appliedIndex : state.backlog.seen.get(cell);
+  const upTo = cell === state.cellId ? lastNumber(state) : state.backlog.seen.get(cell);
   return number <= (upTo ?? 0);
 }
 
 /** Returns the highest number that this cell has seen of each cell, including itself. */
-export function allSeen({ backlog, cellId, appliedIndex }: CellState): Map<CellId, RunNumber> {
-  return new Map(backlog.seen).set(cellId as CellId, runOfEntry(appliedIndex));
+export function allSeen(state: CellState): Map<CellId, RunNumber> {
+  return new Map(state.backlog.seen).set(state.cellId as CellId, lastNumber(state));
 }
 
 export function noteSeen({ backlog }: CellState, { cell, number }: Origin): void {

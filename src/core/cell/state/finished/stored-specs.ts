@@ -2,11 +2,14 @@
  * Keeps the encoded specs of the most recently finished runs, within a size budget, so that they
  * can be rerun. Those of failed jobs are outside that budget, and are never evicted.
  */
-import { assert } from '../../../lib/assert.ts';
 import { SOURCE_BYTES_MAX, SOURCES_BYTES_MAX } from '../../spec/limits.ts';
 import { editRun } from '../mutate.ts';
 import type { CellState, RunRecord } from '../state.ts';
 import type { RunSpec } from '../../spec/types.ts';
+import { supports } from '../../spec/level.ts';
+
+/** A full budget is cleared by this much, so that not every job that ends has to sort all runs. */
+const EVICTED_BYTES = SOURCES_BYTES_MAX / 64;
 
 /** Stores a finished run's full spec, and evicts the oldest specs if needed. */
 export function keepSource(state: CellState, run: RunRecord, spec: RunSpec): void {
@@ -14,38 +17,40 @@ export function keepSource(state: CellState, run: RunRecord, spec: RunSpec): voi
   if (source.length === 0 || source.length > SOURCE_BYTES_MAX) return;
   editRun(state, run).source = source;
   addSource(state, run);
-  while (state.sourceBytes > SOURCES_BYTES_MAX) {
-    const oldest = nextEvicted(state);
+  if (state.sourceBytes <= SOURCES_BYTES_MAX) return;
+  const spare = supports(state.level, 'specsEvictedTogether') ? EVICTED_BYTES : 0;
+  for (const oldest of evictionOrder(state)) {
+    if (state.sourceBytes <= SOURCES_BYTES_MAX - spare) return;
     dropSource(state, oldest);
     editRun(state, oldest).source = null;
   }
 }
 
 /**
- * Returns the earliest finished run that has a stored spec. Failed runs are the ones that users
- * rerun, so they are spared while they take less than half of the budget. All stored specs are
- * scanned, because imported runs arrive in any order.
+ * Yields the runs that have a stored spec, earliest finished first. Failed runs are the ones that
+ * users rerun, so they are spared while they take less than half of the budget. The runs must be
+ * sorted, because imported ones arrive in any order.
  */
-function nextEvicted({ sources }: CellState): RunRecord {
-  let failed: RunRecord | undefined;
-  let other: RunRecord | undefined;
-  let failedBytes = 0;
-  for (const run of sources.values()) {
-    if (run.phase === 'failed') {
-      failed = earlierOf(run, failed);
-      failedBytes += run.source?.length ?? 0;
-    } else other = earlierOf(run, other);
+function* evictionOrder({ sources }: CellState): Generator<RunRecord> {
+  const latestFirst = [...sources.values()].sort(byEnd).reverse();
+  const { failed = [], others = [] } = Object.groupBy(latestFirst, ({ phase }) =>
+    phase === 'failed' ? 'failed' : 'others',
+  );
+  let failedBytes = failed.reduce((sum, { source }) => sum + source!.length, 0);
+  while (others.length > 0 || failedBytes >= SOURCES_BYTES_MAX / 2) {
+    const other = others.at(-1);
+    const isSpared = failedBytes < SOURCES_BYTES_MAX / 2;
+    if (other !== undefined && (isSpared || byEnd(other, failed.at(-1)!) < 0)) yield others.pop()!;
+    else {
+      failedBytes -= failed.at(-1)!.source!.length;
+      yield failed.pop()!;
+    }
   }
-  const isSpared = failedBytes < SOURCES_BYTES_MAX / 2;
-  const oldest = failed === undefined || isSpared ? other : earlierOf(failed, other);
-  assert(oldest !== undefined, 'stored specs must exist while their size is over the limit');
-  return oldest;
 }
 
 /** The lower run number breaks ties. */
-function earlierOf(run: RunRecord, other: RunRecord | undefined): RunRecord {
-  if (other === undefined) return run;
-  return (run.finishedAt - other.finishedAt || run.number - other.number) < 0 ? run : other;
+function byEnd(run: RunRecord, other: RunRecord): number {
+  return run.finishedAt - other.finishedAt || run.number - other.number;
 }
 
 export function addSource(state: CellState, run: RunRecord): void {

@@ -4,7 +4,7 @@ import type { TermHistory } from './term-history.ts';
 
 /**
  * A predecessor: a cell that this cell continued from after a takeover. Runs with numbers up to
- * `last` were submitted under the predecessor's id.
+ * `lastRun` were submitted under the predecessor's id.
  */
 export interface FormerCell {
   readonly id: CellId;
@@ -14,6 +14,10 @@ export interface FormerCell {
    * up to here.
    */
   readonly agreed: LogIndex;
+  /** The last run number of the entries up to `last`. */
+  readonly lastRun: RunNumber;
+  /** The same for `agreed`. It may be too low. */
+  readonly agreedRun: RunNumber;
   /** Set if the predecessor's leader may have other entries before `agreed`, at an unknown index. */
   readonly isContradicted?: true;
 }
@@ -32,9 +36,9 @@ export interface DivergedCell {
   readonly cell: CellId;
   /**
    * The diverged cell has copies of only the runs with numbers above this one. For a cell that is
-   * being imported, this is the log index of its merge header. 0 means that it may have any run.
+   * being imported, this is the last number before its merge. 0 means that it may have any run.
    */
-  readonly after: LogIndex;
+  readonly after: RunNumber;
   /** The log time at which this cell started tracking the diverged cell, in ms. */
   readonly since: number;
   /** The nodes that could lead the diverged cell and have not joined this one. */
@@ -74,6 +78,12 @@ export interface Imports {
   readonly triggers: Set<string>;
 }
 
+/** The number that is added to the log index to get a run number, from the end of an entry on. */
+export interface ShiftMark {
+  readonly index: LogIndex;
+  readonly shift: number;
+}
+
 export interface Lineage {
   /**
    * How many times the cell has continued without its former quorum. The cell with the higher
@@ -90,6 +100,8 @@ export interface Lineage {
    * run in another cell can resume here from its last sequence number.
    */
   eventShift: number;
+  /** The last mark has the current shift. See src/core/cell/batches/DESIGN.md. */
+  readonly shifts: ShiftMark[];
   /** The predecessors of this cell, oldest first. */
   readonly former: FormerCell[];
   /**
@@ -119,6 +131,7 @@ export function emptyLineage(): Lineage {
     generation: 0,
     fenceShift: 0,
     eventShift: 0,
+    shifts: [],
     former: [],
     origins: new Map(),
     byOrigin: new Map(),

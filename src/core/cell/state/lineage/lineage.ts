@@ -4,14 +4,16 @@
  * src/core/cell/merge/DESIGN.md.
  */
 import type { CellId, Fence, LogIndex, NodeId, RunId, RunNumber } from '../../../lib/ids.ts';
-import { fenceOf, runOfEntry } from '../../../lib/ids.ts';
+import { fenceOf } from '../../../lib/ids.ts';
 import { mutant } from '../../../lib/mutants.ts';
 import { EncodedReader, damaged, type EncodedValue } from '../../../lib/encoded-value.ts';
 import { runIdOf } from '../../spec/run-id.ts';
 import type { Config, Entry } from '../../../raft/types.ts';
 import type { CellState } from '../state.ts';
-import type { Origin, DivergedCell, Imports } from './lineage-state.ts';
+import type { Origin, DivergedCell, FormerCell, Imports } from './lineage-state.ts';
 import { encodeTermHistory, forgetAfter, readTermHistory, recordEntry } from './term-history.ts';
+import { lastNumberIn } from '../../batches/numbers.ts';
+import { TrailingFields } from '../../../../records/trailing-fields.ts';
 
 /** The lowest number in a triggered run's origin. It is the first whose short ID has eight digits. */
 export const TRIGGER_ORIGIN_MIN = 2 ** 35;
@@ -55,7 +57,7 @@ function listedOrigins(state: CellState, number: RunNumber): readonly Origin[] |
 
 /** Returns the origin that a number has if its run was neither imported nor renamed. */
 export function ownOriginOf({ cellId, lineage }: CellState, number: RunNumber): Origin {
-  const former = lineage.former.find(({ last }) => number <= last);
+  const former = lineage.former.find(({ lastRun }) => number <= lastRun);
   return { cell: former?.id ?? (cellId as CellId), number };
 }
 
@@ -110,7 +112,7 @@ export function numberOf(state: CellState, home: Origin): RunNumber | undefined 
   if (listedOrigins(state, number) || ownOriginOf(state, number).cell !== cell) return undefined;
   // Trust a predecessor's run numbers only up to its last known committed entry. Beyond that, it
   // may have had a different entry at the same index.
-  const agreed = lineage.former.find(({ id }) => id === cell)?.agreed ?? 0;
+  const agreed = lineage.former.find(({ id }) => id === cell)?.agreedRun ?? 0;
   return cell === cellId || number <= agreed ? number : undefined;
 }
 
@@ -118,8 +120,8 @@ export function numberOf(state: CellState, home: Origin): RunNumber | undefined 
  * Gives a new id to each run whose submit may not have been committed in the predecessor cell. The
  * predecessor could assign the old ids to other runs. The old ids remain valid here as aliases.
  */
-export function renameUncertain(state: CellState, successor: CellId, agreed: LogIndex): void {
-  for (const number of knownNumbers(state, runOfEntry(agreed)))
+export function renameUncertain(state: CellState, successor: CellId, agreed: RunNumber): void {
+  for (const number of knownNumbers(state, agreed))
     if (number > agreed && listedOrigins(state, number) === undefined)
       rename(state, number, [{ cell: successor, number }, originOf(state, number)]);
 }
@@ -141,15 +143,21 @@ export function disownEntries(
   { cell, common }: { readonly cell: CellId; readonly common: LogIndex },
 ): void {
   const { former, terms } = state.lineage;
+  const commonRun = lastNumberIn(state, cell, common);
   for (const number of knownNumbers(state, 0)) {
     const homes = originsOf(state, number);
     const home = homes[0]!;
-    if (home.cell === cell && home.number > common && home.number < TRIGGER_ORIGIN_MIN)
+    if (home.cell === cell && home.number > commonRun && home.number < TRIGGER_ORIGIN_MIN)
       rename(state, number, [{ cell: successor, number }, ...homes]);
   }
   for (const [at, one] of former.entries())
     if (one.id === cell)
-      former[at] = { ...one, agreed: Math.min(one.agreed, common), isContradicted: true };
+      former[at] = {
+        ...one,
+        agreed: Math.min(one.agreed, common),
+        agreedRun: Math.min(one.agreedRun, commonRun),
+        isContradicted: true,
+      };
   forgetAfter(terms, cell, common);
 }
 
@@ -205,7 +213,7 @@ export function forgetPredecessors({ lineage, runs, requests, backlog }: CellSta
     if (!lineage.origins.has(number)) oldest = Math.min(oldest, number);
   for (const { run } of requests.values())
     if (run !== 0 && !lineage.origins.has(run)) oldest = Math.min(oldest, run);
-  while (lineage.former.length > FORMER_KEPT_MIN && lineage.former[0]!.last < oldest)
+  while (lineage.former.length > FORMER_KEPT_MIN && lineage.former[0]!.lastRun < oldest)
     lineage.former.shift();
 }
 
@@ -243,23 +251,19 @@ export function encodeLineage({ lineage }: CellState): EncodedValue[] {
     earlierLeader,
     terms,
     importedUpTo,
+    shifts,
   } = lineage;
   const isPlain =
     generation === 0 &&
     fenceShift + eventShift === 0 &&
-    former.length + homes.size + rivals.size + terms.length === 0 &&
+    former.length + homes.size + rivals.size + terms.length + shifts.length === 0 &&
     movingTo === '';
   if (isPlain) return [];
   return [
     [
       generation,
       fenceShift,
-      former.map(({ id, last, agreed, isContradicted }) => [
-        id,
-        last,
-        agreed,
-        ...(isContradicted ? [true] : []),
-      ]),
+      former.map(encodeFormerCell),
       [...homes].flatMap(([own, all]) => all.map(({ cell, number }) => [own, cell, number])),
       Array.from(rivals.values(), (rival) => [
         ...encodeDivergedCell(rival),
@@ -267,11 +271,33 @@ export function encodeLineage({ lineage }: CellState): EncodedValue[] {
       ]),
       movingTo,
       eventShift,
-      ...(earlierLeader === '' && terms.length === 0 ? [] : [earlierLeader]),
-      ...(terms.length === 0 ? [] : [encodeTermHistory(terms)]),
-      ...(terms.length === 0 || importedUpTo === 0 ? [] : [importedUpTo]),
+      ...new TrailingFields<EncodedValue>([])
+        .row(earlierLeader !== '', earlierLeader)
+        .row(terms.length > 0, encodeTermHistory(terms))
+        .row(terms.length > 0 && importedUpTo !== 0, terms.length > 0 ? importedUpTo : 0)
+        .row(
+          shifts.length > 0,
+          shifts.map(({ index, shift }) => [index, shift]),
+        )
+        .cut(),
     ],
   ];
+}
+
+function encodeFormerCell(former: FormerCell): EncodedValue[] {
+  const { id, last, agreed, lastRun, agreedRun, isContradicted = false } = former;
+  return new TrailingFields<EncodedValue>([id, last, agreed])
+    .row(isContradicted, isContradicted)
+    .row(lastRun - last > 0, lastRun, agreedRun)
+    .cut();
+}
+
+function readFormerCell(reader: EncodedReader): FormerCell {
+  const [id, last, agreed] = [reader.text() as CellId, reader.count(), reader.count()];
+  const isContradicted = reader.remaining > 0 && reader.flag();
+  const numbers = reader.remaining > 0 ? [reader.count(), reader.count()] : [last, agreed];
+  const [lastRun, agreedRun] = numbers as [number, number];
+  return { id, last, agreed, lastRun, agreedRun, ...(isContradicted && { isContradicted }) };
 }
 
 export function encodeDivergedCell(rival: DivergedCell): EncodedValue[] {
@@ -287,13 +313,7 @@ export function readLineage(state: CellState, plain: readonly EncodedValue[]): v
   const reader = new EncodedReader(plain, 'lineage');
   lineage.generation = reader.count();
   lineage.fenceShift = reader.count();
-  for (const item of readers(reader.list(), 'former cell'))
-    lineage.former.push({
-      id: item.text() as CellId,
-      last: item.count(),
-      agreed: item.count(),
-      ...(item.remaining > 0 && item.flag() && { isContradicted: true }),
-    });
+  lineage.former.push(...readers(reader.list(), 'former cell').map(readFormerCell));
   for (const item of readers(reader.list(), 'origin of a run')) {
     const own = item.count();
     const home = { cell: item.text() as CellId, number: item.count() };
@@ -308,6 +328,8 @@ export function readLineage(state: CellState, plain: readonly EncodedValue[]): v
   if (reader.remaining > 0) lineage.earlierLeader = reader.text() as NodeId;
   if (reader.remaining > 0) lineage.terms.push(...readTermHistory(reader.list()));
   if (reader.remaining > 0) lineage.importedUpTo = reader.count();
+  for (const item of readers(reader.remaining > 0 ? reader.list() : [], 'shift of run numbers'))
+    lineage.shifts.push({ index: item.count(), shift: item.count() });
   reader.end();
   if (lineage.former.some(({ last }, at) => last <= (lineage.former[at - 1]?.last ?? 0)))
     throw damaged('the predecessor cells are out of order');

@@ -150,7 +150,10 @@ export function hasRemovedDuplicate(state: CellState, run: RunRecord): boolean {
  * Records that a newly submitted run is no duplicate of the removed runs with its key. Tombstones
  * outlast request keys, and an expired key may be used again.
  */
-export function noteReusedKey(state: CellState, { requestKey, number }: RunRecord): void {
+export function noteReusedKey(
+  state: CellState,
+  { requestKey, number }: Pick<RunRecord, 'requestKey' | 'number'>,
+): void {
   if (flagsOf(state, requestKey, [], 'without') === 0) return;
   const place = placeOf(requestKey);
   const entries = originsOf(state, number).map((one) => entryOf(place, one, state.now, REUSES_KEY));

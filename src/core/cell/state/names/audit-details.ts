@@ -26,6 +26,10 @@ export function auditDetails(
   const name = targetName(state, { action: change.action, target: node ?? change.target }) ?? '';
   const wait = command?.type === 'answer' ? command.name : '';
   const reason = (command && reasonOf(command)) ?? '';
+  return detailsOf(name, wait, reason);
+}
+
+export function detailsOf(name: string, wait = '', reason = ''): AuditDetails | undefined {
   if (name === '' && wait === '' && reason === '') return undefined;
   return { name: fitted(name), wait: fitted(wait), reason: fitted(reason) };
 }

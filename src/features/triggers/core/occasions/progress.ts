@@ -35,6 +35,8 @@ export function isTrusted(time: number, wall: number): boolean {
 /** Adds an entry to the history, or combines it with the one for the same occasion. */
 export function addOccasion(state: CellState, id: string, occasion: Occasion): void {
   const progress = progressOf(state, id);
+  if (isFurtherRun(progress.history, occasion))
+    return storeProgress(state, id, { ...progress, history: withRun(progress.history, occasion) });
   // A fetch replaces the skip of an earlier attempt, and its outcome replaces it, whatever the clocks say.
   const isSuperseded = (entry: Occasion): boolean =>
     (entry.outcome === 'fetching' ||
@@ -42,6 +44,19 @@ export function addOccasion(state: CellState, id: string, occasion: Occasion): v
     keyOf(entry) === keyOf(occasion);
   const history = progress.history.filter((entry) => !isSuperseded(entry));
   storeProgress(state, id, combine({ ...progress, history }, { ...none, history: [occasion] }));
+}
+
+function isFurtherRun(history: readonly Occasion[], { outcome, id }: Occasion): boolean {
+  return outcome === 'fired' && history.every((entry) => entry.id !== id);
+}
+
+/** Does what `combine` would, without sorting the whole history again for each job of a burst. */
+function withRun(history: readonly Occasion[], occasion: Occasion): Occasion[] {
+  const next = history.findIndex((entry) => newestFirst(occasion, entry) < 0);
+  let room = TRIGGER_HISTORY_MAX;
+  return history
+    .toSpliced(next === -1 ? history.length : next, 0, occasion)
+    .filter(({ outcome }) => outcome !== 'fired' || room-- > 0);
 }
 
 /** Drops the open entry of a delivery that has a run. A merge can bring such an entry back. */
@@ -96,16 +111,18 @@ function combine(a: TriggerProgress, b: TriggerProgress): TriggerProgress {
   const budgetOf = ({ outcome }: Occasion): keyof typeof room =>
     outcome === 'fired' || outcome === 'fetching' ? outcome : 'skipped';
   const history = [...best.values()]
-    .sort(
-      (one, other) =>
-        other.time - one.time ||
-        roundOf(other) - roundOf(one) ||
-        (keyOf(one) < keyOf(other) ? -1 : 1),
-    )
+    .sort(newestFirst)
     .filter((entry) => room[budgetOf(entry)]-- > 0);
   const succeededAt = Math.max(a.succeededAt ?? 0, b.succeededAt ?? 0);
   const firedUpTo = Math.max(a.firedUpTo, b.firedUpTo);
   return { firedUpTo, history, ...(succeededAt > 0 && { succeededAt }) };
+}
+
+function newestFirst(one: Occasion, other: Occasion): number {
+  const order = other.time - one.time || roundOf(other) - roundOf(one);
+  if (order !== 0) return order;
+  const areAlike = one.kind === other.kind && one.since === other.since;
+  return (areAlike ? one.id < other.id : keyOf(one) < keyOf(other)) ? -1 : 1;
 }
 
 /** The runs that repeat a failed time have that time too, and their IDs end in their rounds. */

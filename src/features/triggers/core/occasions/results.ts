@@ -77,10 +77,13 @@ function repeatId({ requestKey }: RunRecord): string {
 export function entryOfRun(state: CellState, run: RunRecord): Occasion | undefined {
   const trigger = triggerIdOf(run);
   const repeat = isFired(run) ? undefined : repeatId(run);
+  // Comparing the IDs first spares a hash for each entry. Runs of old releases do not have theirs.
+  const own = run.spec.occasion?.id;
+  const isOwn = ({ kind, id }: Occasion): boolean =>
+    (own ?? id) === id && occasionKey(trigger, kind, id) === run.requestKey;
   return progressOf(state, trigger).history.find(
-    ({ outcome, kind, id }) =>
-      outcome === 'fired' &&
-      (repeat === undefined ? occasionKey(trigger, kind, id) === run.requestKey : id === repeat),
+    (entry) =>
+      entry.outcome === 'fired' && (repeat === undefined ? isOwn(entry) : entry.id === repeat),
   );
 }
 
