@@ -6,9 +6,13 @@ import { isOpaque, opaqueFormOf } from './values/opaque-json.ts';
 
 export const JSON_DEPTH_MAX = 64;
 
+const NOT_ASCII = /[\u0080-\uffff]/;
+
 /** Length in UTF-8 bytes of a well-formed string. */
 export function utf8Length(text: string): number {
   let bytes = text.length;
+  // The search is several times faster than the loop.
+  if (!NOT_ASCII.test(text)) return bytes;
   for (let i = 0; i < text.length; i++) {
     const unit = text.charCodeAt(i);
     if (unit < 0x80) continue;

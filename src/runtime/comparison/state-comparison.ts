@@ -78,7 +78,8 @@ export class StateComparison implements Duty {
     for (const [member, difference] of this.#differences)
       if (!this.#isCurrent(member, difference)) this.#differences.delete(member);
     if (!this.#isDue()) return this.#checkMs;
-    const isBusy = this.#replica.state.liveModules >= BUSY_MODULES_MIN;
+    const { state, preparer } = this.#replica;
+    const isBusy = state.liveModules >= BUSY_MODULES_MIN || preparer.isBehind;
     if (!isBusy || this.#postponements >= CHECKS_PER_COMPARISON) return this.#requestDigests();
     this.#postponements += 1;
     return this.#checkMs;

@@ -36,7 +36,8 @@ export interface WindowSizes {
   readonly total: number;
 }
 
-export const WINDOW_SIZES: WindowSizes = { freeRuns: 500, min: 256, total: 2000 };
+/** The smallest window fills the queues of a small cluster, which take 128 quick calls per slot. */
+export const WINDOW_SIZES: WindowSizes = { freeRuns: 500, min: 1000, total: 2000 };
 
 /** The unfinished runs of one task and user, and the lanes that they come from. */
 export class Window {
@@ -88,20 +89,21 @@ export function windowName(
   return `${trigger} ${placementOf(task)} ${Number(isShared)} ${user}`;
 }
 
-const placements = new WeakMap<RunSpec, string>();
+const placements = new WeakMap<RunSpec['modules'], string>();
 
 /**
  * Returns what decides where and how soon the jobs of a task's version start. Versions that differ
  * in this have separate windows, or jobs that no node can run would hold up those of the fix.
  */
 function placementOf(spec: RunSpec): string {
-  return getOrCreate(placements, spec, () => {
+  const ofModules = getOrCreate(placements, spec.modules, () => {
     const modules = spec.modules
       .filter(({ wait }) => wait === undefined)
       .map((one) => withTools(one, ({ [JOB_UPDATES_TOOL]: _added, ...tools }) => tools))
       .map((one) => [requirementOf(one).key, modulePolicy(one).priority]);
-    return new Hasher().text(JSON.stringify([modules, runPolicy(spec).priority])).hex();
+    return new Hasher().text(JSON.stringify(modules)).hex();
   });
+  return `${ofModules} ${runPolicy(spec).priority}`;
 }
 
 /** Counts the unfinished jobs by window. It takes time in proportion to the runs and the lanes. */

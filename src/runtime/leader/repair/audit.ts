@@ -3,7 +3,7 @@
  * no holders for module logs and submitted files, and no evictions or wiped disks.
  */
 import { isRecorded, itemOf } from '../../../core/cell/state/files/copies.ts';
-import { blobsOfOutcome } from '../../../core/cell/spec/files/files.ts';
+import { submittedFiles, blobsOfOutcome } from '../../../core/cell/spec/files/files.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../../core/cell/state/state.ts';
 import type { HolderItem, Outcome } from '../../../core/cell/spec/types.ts';
 import type { NodeId, RunNumber } from '../../../core/lib/ids.ts';
@@ -25,6 +25,7 @@ import { isRoaming } from '../../cluster/roaming.ts';
 import type { NodeContext } from '../../context.ts';
 import { all, wait, type Flow } from '../../flow.ts';
 import type { Shortfall } from './shortfall.ts';
+import { packsOfRun } from '../../../core/cell/state/packs/refs.ts';
 
 export interface AuditInit {
   readonly context: NodeContext;
@@ -124,16 +125,25 @@ export class Audit {
     }
   }
 
-  /** Checks the blobs of these owners in batches, with a pause after each. */
-  *some(owners: Iterable<Owner>): Flow {
+  /**
+   * Checks the blobs of these owners in batches, with a pause after each. The jobs of a task have the
+   * same code, so one stands for the others unless a copy is missing.
+   */
+  *some(owners: Iterable<Owner>, sharesCode = true): Flow {
+    const byCode = new Map<object, { readonly first: Item; readonly others: Owner[] }>();
     let batch: Item[] = [];
     let blobCount = 0;
     let looked = 0;
     for (const [run, module] of owners) {
-      const blobs = countedRoots(this.#init.state(), run, module);
-      const files = run.modules[module]?.outcome?.files;
-      if (blobs.length > 0)
+      const code = sharesCode && hasOnlyCode(run, module) ? run.spec.bundles : undefined;
+      const same = code && byCode.get(code);
+      if (same !== undefined) same.others.push([run, module]);
+      const blobs = same ? [] : countedRoots(this.#init.state(), run, module);
+      if (blobs.length > 0) {
+        const files = run.modules[module]?.outcome?.files;
         batch.push({ run, module, blobs, files, asked: new Set(), answers: new Map() });
+        if (code !== undefined) byCode.set(code, { first: batch.at(-1)!, others: [] });
+      }
       blobCount += blobs.length;
       if (blobCount < INVENTORY_BLOBS_MAX && ++looked < AUDIT_SCAN_MAX) continue;
       yield* this.#check(batch);
@@ -141,6 +151,15 @@ export class Audit {
       [batch, blobCount, looked] = [[], 0, 0];
     }
     yield* this.#check(batch);
+    const short = [...byCode.values()].filter(({ first }) => !this.#hasCopies(first));
+    const rest = short.flatMap(({ others }) => others);
+    if (rest.length > 0) yield* this.some(rest, false);
+  }
+
+  /** Whether a checked item's run still exists, and all its blobs have enough copies. */
+  #hasCopies(item: Item): boolean {
+    const isCurrent = this.#init.state().runs.get(item.run!.number) === item.run;
+    return isCurrent && item.blobs.every((blob) => !this.#isShort(item, blob));
   }
 
   #pause(): Flow {
@@ -276,6 +295,12 @@ export function ageOfOwner(
 ): number | undefined {
   const run = state().runs.get(owner);
   return owner === TRIGGERS ? 0 : run && ageOf(run);
+}
+
+/** Whether an owner has no other blobs than the bundles of its run. */
+function hasOnlyCode(run: RunRecord, module: number): boolean {
+  const hasFiles = (): boolean => submittedFiles(run.spec.params).size + packsOfRun(run).size > 0;
+  return module === SUBMITTED && !hasFiles();
 }
 
 export function* ownersOf(runs: Iterable<RunRecord>): Generator<Owner> {

@@ -8,6 +8,7 @@ import type { Origin } from '../lineage/lineage-state.ts';
 import { occasionKey } from '../../spec/occasion-key.ts';
 import { jobBytes, type Lane, type LaneSource, type StoredJob, type Template } from './lane.ts';
 import { KeptKeys, type KeptKey } from './kept-keys.ts';
+import { Hasher } from '../../../lib/hash.ts';
 
 /** The hexadecimal digits of a request key's digest that index it. They fit in a small integer. */
 const KEY_DIGITS = 7;
@@ -143,7 +144,7 @@ export class Backlog {
     const { debounce, unique } = job.extras ?? {};
     job.lane.add(job);
     this.bytes += jobBytes(job);
-    this.#byKey.add(shortKey(requestKeyOf(job)), job);
+    this.#byKey.add(shortKeyOf(job), job);
     if (debounce !== undefined) this.#byDigest.debounce.add(debounce, job);
     if (unique !== undefined) this.#byDigest.unique.add(unique, job);
     this.#indexHomes(job);
@@ -160,7 +161,7 @@ export class Backlog {
     const { debounce, unique } = job.extras ?? {};
     job.lane.delete(job);
     this.bytes -= jobBytes(job);
-    this.#byKey.delete(shortKey(requestKeyOf(job)), job);
+    this.#byKey.delete(shortKeyOf(job), job);
     if (debounce !== undefined) this.#byDigest.debounce.delete(debounce, job);
     if (unique !== undefined) this.#byDigest.unique.delete(unique, job);
     this.#unindexHomes(job);
@@ -211,6 +212,11 @@ function oldestFirst(jobs: readonly StoredJob[]): StoredJob[] {
 
 function shortKey(requestKey: string): number {
   return Number.parseInt(requestKey.slice(-KEY_DIGITS), 16) | 0;
+}
+
+/** Equals `shortKey(requestKeyOf(job))`, without the text that a restart would make for every job. */
+function shortKeyOf({ occasion }: StoredJob): number {
+  return (new Hasher().text(occasion).digest()[3] % 16 ** KEY_DIGITS) | 0;
 }
 
 /** Returns the name under which a lane is looked up for a further job, if it takes any. */
