@@ -26,6 +26,23 @@ test('passes the name, the input and the options to `onTrigger`', async () => {
   assert.deepEqual(await jobsOf(() => skein.trigger(job.name, job.input, job.options)), [job]);
 });
 
+test('without `onTrigger`, a task cannot reach a cluster', async () => {
+  const task = defineTasks(import.meta.filename);
+  const starts = task('starts', { fn: () => skein.trigger('mail') });
+  await assert.rejects(runLocally(starts), /"mail".*`onTrigger`/);
+  const attaches = task('attaches', { fn: () => void skein.attach('id') });
+  await assert.rejects(runLocally(attaches), /only `trigger` works/);
+});
+
+test('`onTrigger` has an ordinary client, so that it can forward a job', async () => {
+  const parent = defineTasks(import.meta.filename)('parent', { fn: () => skein.trigger('mail') });
+  const ids: string[] = [];
+  await runLocally(parent, undefined, {
+    onTrigger: () => nextTurn().then(() => ids.push(skein.attach('id').id)),
+  });
+  assert.deepEqual(ids, ['id']);
+});
+
 test('a retry starts only the jobs that the first attempt did not start', async () => {
   const started = await jobsOf(async (attempt) => {
     for (const to of attempt === 1 ? 'aab' : 'cbaaa') await skein.trigger('mail', to);

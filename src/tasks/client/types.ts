@@ -29,7 +29,7 @@ export interface JobOptions extends SubmitOptions {
   readonly delay?: string | Date | undefined;
   /** A key. The job cancels those of the same task and key whose `delay` has not ended. It needs `delay`. */
   readonly debounce?: string | undefined;
-  /** Any text. While a job of the same task and value is unfinished, the call returns it and starts none. */
+  /** Any text. While a job of the same task and value is unfinished, the call returns it and starts none. That job itself can start a successor, which takes over the value. */
   readonly unique?: string | undefined;
   /** The name of a lock that the task holds while it runs. All tasks in the cluster share the names. */
   readonly mutex?: string | undefined;

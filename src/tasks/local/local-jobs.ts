@@ -10,7 +10,7 @@ import { decode } from '../values/decode.ts';
 const LOCAL_JOBS = Symbol.for('skein.localJobs');
 const shared = globalThis as { [LOCAL_JOBS]?: AsyncLocalStorage<ChildJobs> };
 
-/** Returns undefined unless the caller is a task in `runLocally` with `onTrigger`. */
+/** Returns undefined unless the caller is a task in `runLocally`. */
 export function localJobs(): ChildJobs | undefined {
   return shared[LOCAL_JOBS]?.getStore();
 }
@@ -21,15 +21,23 @@ export function withLocalJobs<T>(jobs: ChildJobs, call: () => Promise<T>): Promi
 }
 
 /** Like a cluster, the returned function accepts each key of a trigger once. */
-export function localJobSender(onTrigger: (job: TriggeredJob) => unknown): SendJob {
+export function localJobSender(onTrigger: (job: TriggeredJob) => unknown = refuseJob): SendJob {
   const runIds = new Map<string, Promise<string>>();
   return ({ trigger: name, key }, input, options) => {
     const id = `${key} ${name}`;
     const runId = getOrCreate(runIds, id, async () => {
-      await onTrigger({ name, input: decode(input, 'input'), options });
+      const job = { name, input: decode(input, 'input'), options };
+      // Outside the task's context, `onTrigger` can forward the job to a cluster.
+      await shared[LOCAL_JOBS]!.exit(() => onTrigger(job));
       return randomUUID();
     });
     runId.catch(() => runIds.delete(id));
     return runId;
   };
+}
+
+function refuseJob({ name }: TriggeredJob): never {
+  throw new Error(
+    `the task starts a job of "${name}", but runLocally uses no cluster; pass the option \`onTrigger\` to receive such jobs`,
+  );
 }

@@ -88,7 +88,7 @@ class LocalRun {
   readonly #files: LocalFiles;
   readonly #replaced: ReadonlyMap<string, unknown>;
   readonly #signal: AbortSignal;
-  readonly #sendJob: SendJob | undefined;
+  readonly #sendJob: SendJob;
   readonly #ended: Record<string, Ended> = Object.create(null);
   #failure: TaskError | undefined;
 
@@ -98,7 +98,7 @@ class LocalRun {
     this.#input = input;
     this.#files = files;
     this.#replaced = new Map(Object.entries(options.results ?? {}));
-    this.#sendJob = options.onTrigger && localJobSender(options.onTrigger);
+    this.#sendJob = localJobSender(options.onTrigger);
     this.#signal = options.signal ?? new AbortController().signal;
   }
 
@@ -212,9 +212,9 @@ class LocalRun {
     const host = { markFinal: () => void (isFinal = true) };
     const run = (): Promise<Outputs> =>
       callTask(task, context, { directory, write: (text) => stdout.write(text) }, host);
-    const jobs = this.#sendJob && new ChildJobs(context.idempotencyKey, this.#sendJob);
+    const jobs = new ChildJobs(context.idempotencyKey, this.#sendJob);
     const called = withProcessState(context.workDir, { ...context.env, ...context.inputs }, () =>
-      limit.apply(() => (jobs === undefined ? run() : withLocalJobs(jobs, run)), hasFiles),
+      limit.apply(() => withLocalJobs(jobs, run), hasFiles),
     );
     try {
       const outputs = await called;

@@ -11,7 +11,8 @@ export interface LocalOptions {
   readonly signal?: AbortSignal;
   /**
    * Receives each job that a task starts with `trigger`, once even if that task is retried. The job
-   * does not run. Without this option, `trigger` sends the job to a real cluster.
+   * does not run, unless this function forwards it to a cluster. Without this option, `trigger`
+   * throws.
    */
   readonly onTrigger?: (job: TriggeredJob) => unknown;
 }

@@ -37,6 +37,8 @@ export const featureLevels = {
   startedEffectsFinish: 11,
   /** A task's new code is accepted although its unfinished jobs require another platform. */
   deployedToOtherPlatform: 11,
+  /** A job that starts another with its own `unique` value passes that value on. */
+  uniqueSuccessors: 11,
   /** The modules of a fork require a node that isolates them, unless the trigger has `trustsForks`. */
   isolatedForks: 11,
   /** A queue holds up to QUEUED_PER_SLOT_MAX claims, and members get them without a specification. */

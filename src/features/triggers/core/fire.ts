@@ -103,6 +103,8 @@ export interface Fire extends CommandOf<'fire'> {
   readonly isBackfill?: true;
   /** Set for a delivery during a pause, whose run waits for the resume. */
   readonly isKept?: true;
+  /** The run that `parent` names. */
+  readonly caller?: RunRecord;
   /** Set for a revision of a followed repository. `since` is that of its entry in the queue. */
   readonly repository?: {
     readonly build: Build;
@@ -142,7 +144,7 @@ function fireForTask(state: CellState, command: Fire, parent: RunRecord): Applie
   const key = occasionKey(command.row, command.kind, command.occasion);
   const runId = startedJob(state, parent, key);
   if (runId !== undefined) return only({ type: 'run', run: 0, runId, duplicate: true });
-  const applied = fireOccasion(state, command);
+  const applied = fireOccasion(state, { ...command, caller: parent });
   if (applied.reply.type === 'run') rememberJob(state, parent, key, applied.reply.runId);
   return applied;
 }
@@ -399,7 +401,8 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
   const given = base && job ? withJobSettings(base, job) : base;
   const requestKey = occasionKey(row.id, kind, occasion);
   // A request that starts no run is not subject to `overlap` or to any limit.
-  const joined = given && joinUnfinishedJob(state, given, requestKey, isGeneratedKey(occasion));
+  const joined =
+    given && joinUnfinishedJob(state, given, requestKey, isGeneratedKey(occasion), command.caller);
   if (joined !== undefined) return only(joined);
   if (isFullOfFailures(state, row.id))
     return skip(state, command, 'full', { detail: String(FAILED_JOBS_MAX) });

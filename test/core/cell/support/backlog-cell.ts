@@ -36,6 +36,8 @@ export function taskRun(name: string, sketch: ModuleSketch = {}, bundle = 'code'
 interface Start extends JobSettings {
   readonly task?: string;
   readonly key?: string;
+  /** The ID of the run whose task starts the job. */
+  readonly parent?: string;
   /** @default 0, which stores the job */
   readonly storeFrom?: number;
 }
@@ -68,7 +70,7 @@ export class BacklogCell extends TestCell {
     assert.deepEqual(this.apply(put), { type: 'ok' });
   }
 
-  fire({ task: name = 'mail', key, storeFrom = 0, ...job }: Start = {}): Reply {
+  fire({ task: name = 'mail', key, parent, storeFrom = 0, ...job }: Start = {}): Reply {
     const { id: row, versions } = this.state.tables.triggers.rows.get(name)![0]!;
     return this.apply({
       type: 'fire',
@@ -82,6 +84,7 @@ export class BacklogCell extends TestCell {
       spec: '',
       job,
       storeFrom,
+      ...(parent !== undefined && { parent }),
     });
   }
 
