@@ -52,10 +52,30 @@ export const inPlacePlugin: Plugin = {
           'import.meta.url': JSON.stringify(pathToFileURL(file).href),
         },
       });
-      return { contents: code, loader };
+      return { contents: code + (code.includes('defineTasks') ? recordOf(file) : ''), loader };
     });
   },
 };
+
+const LOADED_FILES = 'skein.loadedTaskFiles';
+
+/** Returns the statement with which a file lets `loadedExports` find it. */
+function recordOf(file: string): string {
+  const quoted = JSON.stringify(file);
+  const files = `(globalThis[Symbol.for('${LOADED_FILES}')] ??= new Map())`;
+  return `\n;${files}.set(${quoted}, () => import(${quoted}));\n`;
+}
+
+/**
+ * Returns the exports of a file of tasks that was loaded as part of another. Loading it again would
+ * repeat its side effects, which a package such as an ORM may refuse.
+ */
+export function loadedExports(file: string): Promise<Exports> | undefined {
+  const files: unknown = Reflect.get(globalThis, Symbol.for(LOADED_FILES));
+  return (files as Map<string, () => Promise<Exports>> | undefined)?.get(file)?.();
+}
+
+export type Exports = Record<string, unknown>;
 
 function external(file: string, kind: ImportKind): OnResolveResult {
   return { path: kind.startsWith('require') ? file : pathToFileURL(file).href, external: true };

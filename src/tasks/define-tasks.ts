@@ -4,6 +4,7 @@ import { definitionMark } from '../pipeline/builder.ts';
 import { taskBuilder } from './definition.ts';
 import { pipelineOf } from './pipeline.ts';
 import type { PipelineOptions, TaskBuilder } from './types.ts';
+import type { DeclaredOn } from '../pipeline/exported-tasks.ts';
 
 /**
  * Returns the function that defines the tasks of one file. Pass `import.meta.filename`, or in
@@ -15,12 +16,15 @@ export function defineTasks(file: string, options: PipelineOptions = {}): TaskBu
       'defineTasks needs the path of its file: import.meta.filename, or in CommonJS __filename',
     );
   const path = file.startsWith('file:') ? fileURLToPath(file) : file;
-  // Each task is also a `DefinedPipeline`, so every command that loads a pipeline file accepts it.
-  return taskBuilder(path, options, (definition, task) =>
+  const declared = { ofFile: options.on, ofTasks: new Map<string, unknown>() };
+  return taskBuilder(path, options, (definition, task) => {
+    if (definition.on !== undefined) declared.ofTasks.set(definition.name, definition.on);
+    // Each task is also a `DefinedPipeline`, so every command that loads a pipeline file accepts it.
     Object.defineProperties(task, {
       [definitionMark]: { value: true },
       file: { value: path },
       definition: { get: () => pipelineOf(definition).definition },
-    }),
-  );
+      declaredOn: { value: declared satisfies DeclaredOn },
+    });
+  });
 }

@@ -34,6 +34,7 @@ export interface TaskDefinition {
   readonly inputs: readonly (readonly [key: string, from: string | ProducedFiles])[];
   /** For `task.each`, the task whose result has the elements. */
   readonly list: TaskDefinition | undefined;
+  readonly on: Options['on'];
   readonly keepKeys: Options['keep-keys'];
   /** The options that become keys of the module unchanged. */
   readonly module: ModuleOptions & Pick<ModuleDefinition, 'outputs' | 'continue-on-error'>;
@@ -90,10 +91,14 @@ function readOptions(
   options: Options,
 ): Omit<TaskDefinition, 'name' | 'file' | 'pipeline' | 'list'> {
   const where = `task "${name}":`;
+  if (typeof options?.fn !== 'function' && Object.hasOwn(options ?? {}, 'wait'))
+    throw new TypeError(
+      `${where} \`wait\` is not an option of a task; start a job with \`delay\`, or a second job when the event arrives`,
+    );
   if (typeof options?.fn !== 'function')
     throw new TypeError(`${where} the option \`fn\` must be a function`);
   const { fn, if: condition, needs = {}, after = [], inputs = {}, ...rest } = options;
-  const { 'keep-keys': keepKeys, ...module } = rest;
+  const { on, 'keep-keys': keepKeys, ...module } = rest;
   if (typeof condition !== 'function' && ![undefined, 'always()', 'failure()'].includes(condition))
     throw new TypeError(`${where} \`if\` must be a function, 'always()' or 'failure()'`);
   if (typeof needs !== 'object' || Array.isArray(needs) || DEFINITION in needs)
@@ -101,6 +106,7 @@ function readOptions(
   return {
     fn,
     condition,
+    on,
     keepKeys,
     module,
     needs: Object.entries(needs).map(([key, need]) => [

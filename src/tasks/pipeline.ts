@@ -15,7 +15,7 @@ import {
   TASK_VARIABLE,
   type Mode,
 } from './names.ts';
-import { moduleKeys, pipelineKeys, type AcceptedModule } from './types.ts';
+import { moduleKeys, pipelineKeys, type AcceptedModule, type PipelineOptions } from './types.ts';
 
 /** How a run gets its input: in a parameter of either type, or as the items of a map. */
 export type InputForm = 'text' | 'file' | 'items';
@@ -33,6 +33,7 @@ const taskKeys = [
   'inputs',
   'outputs',
   'continue-on-error',
+  'on',
   'keep-keys',
   ...moduleKeys,
 ];
@@ -68,14 +69,23 @@ export function pipelineOf(final: TaskDefinition, form: InputForm = 'text'): Def
     taskModule(task, layout),
   ]);
   const params = paramsByForm[form];
-  const { pipeline, keepKeys } = final;
-  const keys = keepKeys !== undefined && {
-    on: { ...(pipeline.on as object), 'keep-keys': keepKeys },
-  };
+  const on = onOf(final);
   return {
-    ...definePipeline({ ...pipeline, ...keys, name: final.name, params, modules }),
+    ...definePipeline({ ...final.pipeline, ...(on && { on }), name: final.name, params, modules }),
     file: final.file,
   };
+}
+
+/** A task's own `on` replaces that of its file, apart from `keep-keys`. */
+function onOf({ on, pipeline, keepKeys }: TaskDefinition): PipelineOptions['on'] {
+  const events = on ?? pipeline.on;
+  const time = keepKeys ?? keepKeysOf(on) ?? keepKeysOf(pipeline.on);
+  const isMap = events === undefined || typeof events === 'object';
+  return time === undefined || !isMap ? events : { ...events, 'keep-keys': time };
+}
+
+function keepKeysOf(on: unknown): TaskDefinition['keepKeys'] {
+  return (on as { 'keep-keys'?: TaskDefinition['keepKeys'] } | undefined)?.['keep-keys'];
 }
 
 /** Returns the tasks of a run, each after its dependencies. */

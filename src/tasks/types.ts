@@ -227,6 +227,11 @@ export interface TaskOptions<
    */
   readonly 'continue-on-error'?: MayFail;
   /**
+   * The schedules, webhook or directory that start the task, as in a pipeline's `on`. It takes
+   * effect with `skein trigger add`. The `on` of `defineTasks` starts only its file's default export.
+   */
+  readonly on?: PipelineOptions['on'];
+  /**
    * How long a `key` that was given to `trigger` starts no second job, even after the first job
    * has expired. The default is `'7d'`. It takes effect with `skein trigger add`.
    */

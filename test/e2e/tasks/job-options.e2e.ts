@@ -98,11 +98,7 @@ scenario('the options of jobs', { size: 3 }, async (cluster, step) => {
       join(cwd, 'plain.ts'),
       JOBS.replace('export default nightly;', '').replaceAll("task('", "task('plain-"),
     );
-    const warnings = cli('trigger add plain.ts --all').match(/^warning: .*/gm);
-    assert.match(
-      warnings!.join('\n'),
-      /^warning: `on` does not start plain-now, .*default TASK.*$/,
-    );
+    assert.match(cli('trigger add plain.ts --all', 2), /`on` of defineTasks .* starts nothing/);
   });
 
   await step('submit and run take the options, and map refuses them', async () => {

@@ -33,6 +33,7 @@ import { causesOf, nextSentence } from './trigger-text.ts';
 import { isOtherProject, projectOf } from './project.ts';
 import type { Json } from '../../../core/cell/spec/types.ts';
 import { submittedTaskOf } from '../../../core/cell/spec/submitted-task.ts';
+import { refuseFile } from '../../../pipeline/text/problems.ts';
 
 type AddSession = Session<typeof writeOptions> & {
   readonly flags: AddFlags & { readonly waiting?: boolean | undefined };
@@ -74,12 +75,7 @@ export async function addAllTasks(session: AddSession, file: string): Promise<Tr
     );
   const all: Prepared[] = [];
   const tasks = await exportedTasks(resolve(io.cwd, file));
-  const unstarted = tasks.filter(({ losesEvents }) => losesEvents).map(({ name }) => name);
-  if (unstarted.length > 0)
-    line(
-      io.stderr,
-      `warning: \`on\` does not start ${unstarted.join(', ')}; it applies only to a file's default export, so add \`export default TASK\`, and give each schedule a file of its own`,
-    );
+  for (const { unusedOn } of tasks) if (unusedOn !== undefined) refuseFile(file, unusedOn);
   const taskBundles = new Map<string, Bundle>();
   for (const { pipeline } of tasks)
     all.push(await prepare(session, await loadPipeline(pipeline), file, taskBundles));
