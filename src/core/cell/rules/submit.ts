@@ -162,7 +162,7 @@ export function submit(
   state: CellState,
   command: Submit | SubmitPart | Rerun,
   prepared: PreparedRun | undefined,
-  { replaces = true, isHeld = false } = {},
+  { replaces = true, isHeld = false, mayJoin = command.type !== 'rerun' } = {},
 ): Applied {
   const { type, requestKey, legacyKeys, by } = command;
   const stored = answerForKey(state, requestKey);
@@ -174,7 +174,7 @@ export function submit(
     run.number === lastNumber(state) && run.submittedAt === state.now,
     'a run must be prepared for the entry that adds it',
   );
-  const joined = type === 'rerun' ? undefined : joinUnfinishedJob(state, run.spec, requestKey);
+  const joined = mayJoin ? joinUnfinishedJob(state, run.spec, requestKey) : undefined;
   if (joined !== undefined) return refused(joined);
   if (state.runs.size - state.finished.size >= LIVE_RUNS_MAX)
     return refused(

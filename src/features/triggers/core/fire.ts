@@ -489,7 +489,7 @@ export function start(state: CellState, row: Row, command: Fire): Applied {
     state,
     { type: 'submit', now: state.now, ...request },
     Object.assign(run, { shared }),
-    { replaces: !isAlone, isHeld },
+    { replaces: !isAlone, isHeld, mayJoin: false },
   );
   if (reply.type === 'error') {
     setOrigins(state, number, []);
