@@ -9,6 +9,8 @@ export const TASK_HOST = Symbol.for('skein.taskHost');
 export interface TaskHost {
   /** Forbids a retry if the call now fails. */
   markFinal(): void;
+  /** Makes the failure of the call a postponement. A node of 0.7.0 lacks this. */
+  postpone?(delayMs: number): void;
   /** Starts a job with the rights of the calling run's submitter. */
   startJob(job: ChildJob): Promise<ChildJobReply>;
 }

@@ -4,6 +4,7 @@ export type * from './client/types.ts';
 export { defineTasks } from './define-tasks.ts';
 export { runLocally } from './local/run-locally.ts';
 export type * from './local/types.ts';
+export { RetryLater } from './retry-later.ts';
 export { TaskError } from './task-error.ts';
 export type {
   Artifact,

@@ -10,6 +10,8 @@ export const INPUT_FILE = '_SKEIN_INPUT';
 export const MODE_VARIABLE = '_SKEIN_TASK_MODE';
 /** The output with a task's result, or with the verdict of its condition. */
 export const RESULT_OUTPUT = 'value';
+/** The property of a `RetryLater` with its delay. A program may load several copies of that class. */
+export const POSTPONED_MS = Symbol.for('skein.postponedMs');
 
 /**
  * What a module returns instead of just the task's result.

@@ -26,6 +26,7 @@ import {
   FAILING_CHANCE_MAX,
   QUICK_FAILURE_MS_MAX,
 } from './limits.ts';
+import { POSTPONED_CODE } from '../cell/state/history/postponed.ts';
 
 /** Success and failure counts for the modules of one pipeline. */
 interface Tally {
@@ -159,7 +160,7 @@ export class FailingNodes {
     // reason still carries an earlier attempt's outcome. Comparing fences tells the two cases
     // apart.
     const hasFailed =
-      phase === 'failed' || (phase === 'ready' && executions.at(-1)?.fence === fence);
+      phase === 'failed' || (phase === 'ready' && last?.fence === fence && last.code !== POSTPONED_CODE);
     if (!hasFailed || outcome.ok || !blamedCodes.has(outcome.error?.code ?? '')) return;
     // A repeated failure of the same module is no new evidence against the node.
     if (executions.some((other) => other.nodeId === nodeId && other.fence !== fence)) return;

@@ -3,6 +3,7 @@
  */
 import type { ModuleRecord } from '../cell/state/state.ts';
 import type { NodeId } from '../lib/ids.ts';
+import { POSTPONED_CODE } from '../cell/state/history/postponed.ts';
 
 /** The number of a module's executions that failed or were lost, by node. */
 export type Tried = ReadonlyMap<NodeId, number>;
@@ -16,7 +17,7 @@ const nowhere: Tried = new Map();
 export function triedNodes({ executions, staleFence }: ModuleRecord): Tried {
   if (executions.length === 0) return nowhere;
   const tried = new Map<NodeId, number>();
-  for (const { fence, nodeId } of executions)
-    if (fence > staleFence) tried.set(nodeId, (tried.get(nodeId) ?? 0) + 1);
+  for (const { fence, nodeId, code } of executions)
+    if (fence > staleFence && code !== POSTPONED_CODE) tried.set(nodeId, (tried.get(nodeId) ?? 0) + 1);
   return tried;
 }

@@ -285,6 +285,8 @@ export interface EndHead {
   readonly warning?: string;
   /** See `Outcome.isFinal`. */
   readonly isFinal?: true;
+  /** Set if the error is a `RetryLater`, which says nothing against the process. */
+  readonly isPostponed?: true;
   /** See `Outcome.packages`. */
   readonly packages?: string;
 }

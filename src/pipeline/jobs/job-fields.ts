@@ -43,7 +43,8 @@ export function jobFields(options: Partial<Record<keyof JobFields, unknown>>): J
   };
 }
 
-function checkedDelay(delay: unknown): string {
+/** @param what The subject of the error. */
+export function checkedDelay(delay: unknown, what = '`delay`'): string {
   const text: unknown = delay instanceof Date ? delay.toJSON() : delay;
   if (typeof text === 'string') {
     // A computed number may have more digits than a duration allows.
@@ -53,12 +54,12 @@ function checkedDelay(delay: unknown): string {
     if (isTime(`${local}Z`))
       throw optionError(
         'delay',
-        `\`delay\` is a time without an offset from UTC; add one, as in '${local}Z' or '${local}+01:00'`,
+        `${what} is a time without an offset from UTC; add one, as in '${local}Z' or '${local}+01:00'`,
       );
   }
   if (typeof delay === 'number')
-    throw optionError('delay', `\`delay\` needs a unit, as in '${delay}ms' or '${delay}s'`);
-  throw optionError('delay', `\`delay\` must be a valid Date, or ${DURATION_FORM}`);
+    throw optionError('delay', `${what} needs a unit, as in '${delay}ms' or '${delay}s'`);
+  throw optionError('delay', `${what} must be a valid Date, or ${DURATION_FORM}`);
 }
 
 function isTime(text: string): boolean {

@@ -48,7 +48,11 @@ interface Returned {
 interface Failed {
   readonly error: TaskError;
   readonly isFinal?: true;
+  readonly isPostponed?: true;
 }
+
+/** A test whose mock always refuses must end. */
+const POSTPONEMENTS_MAX = 100;
 
 const SKIPPED: Ended = { outputs: {}, result: 'skipped', outcome: 'skipped' };
 
@@ -171,12 +175,16 @@ class LocalRun {
   async #retry(call: Call): Promise<Returned | TaskError> {
     const checkpointDir =
       call.task.module.checkpoint === undefined ? '' : await this.#files.newDirectory();
-    for (let attempt = 1; ; attempt++) {
+    for (let attempt = 1, postponements = 0; ; ) {
       this.#signal.throwIfAborted();
       const returned = await this.#attempt(call, attempt, checkpointDir);
       if (!('error' in returned)) return returned;
+      if (returned.isPostponed) {
+        if (++postponements === POSTPONEMENTS_MAX) return returned.error;
+        continue;
+      }
       const { retry } = call.module;
-      if (attempt >= retry.attempts || !isWorthRetry(retry, { ...returned, exitCode: null }))
+      if (attempt++ >= retry.attempts || !isWorthRetry(retry, { ...returned, exitCode: null }))
         return returned.error;
     }
   }
@@ -209,7 +217,11 @@ class LocalRun {
       progress: () => undefined,
     };
     let isFinal = false;
-    const host = { markFinal: () => void (isFinal = true) };
+    let isPostponed = false;
+    const host = {
+      markFinal: () => void (isFinal = true),
+      postpone: () => void (isPostponed = true),
+    };
     const run = (): Promise<Outputs> =>
       callTask(task, context, { directory, write: (text) => stdout.write(text) }, host);
     const jobs = new ChildJobs(context.idempotencyKey, this.#sendJob);
@@ -231,7 +243,8 @@ class LocalRun {
         index,
         ...failureReason(thrown, limit),
       });
-      return isFinal && !limit.signal.aborted ? { error, isFinal } : { error };
+      if (limit.signal.aborted) return { error };
+      return { error, ...(isFinal ? { isFinal } : {}), ...(isPostponed ? { isPostponed } : {}) };
     }
   }
 

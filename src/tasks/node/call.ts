@@ -8,6 +8,7 @@ import {
   INPUT_FILE,
   INPUT_PARAM,
   MODE_VARIABLE,
+  POSTPONED_MS,
   RESULT_OUTPUT,
   TASK_VARIABLE,
   type Mode,
@@ -25,7 +26,7 @@ export async function callTask(
   task: TaskDefinition,
   module: ModuleContext,
   place: CommandPlace,
-  host: Pick<TaskHost, 'markFinal'>,
+  host: Pick<TaskHost, 'markFinal' | 'postpone'>,
 ): Promise<Outputs> {
   const mode = module.env[MODE_VARIABLE] as Mode | undefined;
   const context = contextOf(task, module, place);
@@ -35,7 +36,9 @@ export async function callTask(
   try {
     result = await fn(isItem ? decode(module.item as string, 'the item') : context.input, context);
   } catch (error) {
-    if (hasName(error, module.env[FINAL_ERRORS_VARIABLE]?.split(',') ?? [])) host.markFinal();
+    const delayMs: unknown = Reflect.get(Object(error), POSTPONED_MS);
+    if (typeof delayMs === 'number') host.postpone?.(delayMs);
+    else if (hasName(error, module.env[FINAL_ERRORS_VARIABLE]?.split(',') ?? [])) host.markFinal();
     throw error;
   }
   // The work is done, so it must not be repeated if its result cannot be sent.

@@ -10,6 +10,7 @@ import { ChildJobs, refuseAfterTask, refuseInTask } from './child-jobs.ts';
 import { SkeinError, type ErrorCode } from '../../errors.ts';
 import type { ConnectOptions, JobOptions } from '../client/types.ts';
 
+export { RetryLater } from '../retry-later.ts';
 export { TaskError } from '../task-error.ts';
 
 const defined = new Map<string, TaskDefinition | 'ambiguous'>();

@@ -1,15 +1,17 @@
 /** Corrects the timestamps of an imported run for the clock difference between two cells. */
 import type { ModuleRecord, RunRecord, Writable } from '../state/state.ts';
 import { CLOCKS_DIFFER_MS } from '../spec/limits.ts';
+import { isPostponed } from '../state/history/postponed.ts';
 
 /**
  * Shifts the timestamps of an imported run to this cell's clock, and clears its retry delays.
  * Otherwise a retry could wait for months, and a run from a node whose clock is at 1970 would
- * expire on arrival.
+ * expire on arrival. A postponed task keeps the time that it has asked for.
  * @param byMs How far this cell's clock is ahead of the source cell's.
  */
 export function shiftTimes(run: RunRecord, byMs: number): void {
-  for (const module of run.modules as readonly Writable<ModuleRecord>[]) module.notBefore = 0;
+  for (const module of run.modules as readonly Writable<ModuleRecord>[])
+    module.notBefore = isPostponed(module) ? shiftedTime(module.notBefore, byMs) : 0;
   if (Math.abs(byMs) < CLOCKS_DIFFER_MS) return;
   const here = (at: number): number => shiftedTime(at, byMs);
   Object.assign(run, {

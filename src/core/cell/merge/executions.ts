@@ -13,6 +13,7 @@ import { dropClaim, editModule, keepExecution, keepPast, setOutcome } from '../s
 import { isFinal, type CellState, type ModuleRecord } from '../state/state.ts';
 import { areOfOneCell } from './fences.ts';
 import { isInProgress } from './pairs.ts';
+import { isPostponed } from '../state/history/postponed.ts';
 
 /** A cell only presumes that a lost or stopped execution has ended, whereas a node reports the rest. */
 const certainty = { running: 0, lost: 0, stopped: 1, returned: 2, failed: 2, succeeded: 2 };
@@ -87,6 +88,8 @@ export function takeAttempts(
     Object.assign(writable, { countedFence: module.fence, notBefore: 0 });
     requeueClaim(state, module, '', events);
   }
+  if (module.phase === 'ready' && isPostponed(theirs))
+    writable.notBefore = Math.max(module.notBefore, theirs.notBefore);
   const { fence, nodeId, startedAt, attempt, workerClaim } = theirs;
   if (!mayContinue || !isRunning(theirs, module) || fence <= module.staleFence) return;
   if (module.session !== 0 || (isInProgress(module) && module.fence > fence)) return;

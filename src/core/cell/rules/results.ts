@@ -52,6 +52,7 @@ import { NOTE_CODES, type Note } from '../state/notes/note-codes.ts';
 import { recordStart } from './start-ahead.ts';
 import { isPackagePin, requestText } from '../images/package-pins.ts';
 import { passesFailedFiles } from '../state/failed-files/rule.ts';
+import { postpone, postponementOf } from './executions/postpone.ts';
 
 /** A result with the leader's lookup for it, if it has one. */
 type KeyedResult = ResultItem & { readonly lookup?: Lookup };
@@ -298,6 +299,9 @@ function failed(
     );
   }
   undoLoss(state, module);
+  const delayMs = postponementOf(state, module, item.outcome);
+  if (delayMs !== undefined)
+    return postpone(state, module, { fence: item.fence, outcome: kept.outcome, delayMs }, events);
   // If the outputs were lost before they were recorded, the module is requeued, unless it is
   // effectful and must not run twice.
   const lost = code === 'OUTPUT_LOST' && !specOf(module).effectful;

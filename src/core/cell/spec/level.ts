@@ -39,6 +39,8 @@ export const featureLevels = {
   deployedToOtherPlatform: 11,
   /** A job that starts another with its own `unique` value passes that value on. */
   uniqueSuccessors: 11,
+  /** A task that throws `RetryLater` uses no attempt. */
+  postponedTasks: 11,
   /** The modules of a fork require a node that isolates them, unless the trigger has `trustsForks`. */
   isolatedForks: 11,
   /** A queue holds up to QUEUED_PER_SLOT_MAX claims, and members get them without a specification. */

@@ -47,6 +47,7 @@ export const notes = {
     shown: '{code}: not retried, because `retry` excludes this failure',
   },
   finalFailure: { stored: '{code}: not retried, because this failure is final' },
+  postponed: { stored: 'postponed by RetryLater for {delayMs} ms' },
   retrying: {
     stored: 'attempt {attempt} of {attempts} failed ({code}), next one in {waitMs} ms',
     shown: 'attempt {attempt} of {attempts} failed ({code}), retrying in {waitMs} ms',

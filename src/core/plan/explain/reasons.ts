@@ -30,7 +30,7 @@ import {
 import type { Limit } from '../../cell/spec/types.ts';
 import { awaitsCondition } from '../../cell/state/waves.ts';
 import { formatCount, ordinal, pluralize } from '../../text/count.ts';
-import { formatSpan } from '../../text/duration.ts';
+import { formatDuration, formatSpan } from '../../text/duration.ts';
 import { commaList, formatList } from '../../text/list.ts';
 import { shellQuote } from '../../text/shell-quote.ts';
 import { sizeText } from '../../text/size.ts';
@@ -57,6 +57,7 @@ import {
   pauseOfTask,
   queueNameOf,
 } from '../../cell/state/scheduling/task-queues.ts';
+import { isPostponed } from '../../cell/state/history/postponed.ts';
 
 /** Returns the reasons why a module in the `waiting` phase is not ready yet. */
 export function waitingReasons(state: CellState, module: ModuleRecord, now: number): Reason[] {
@@ -222,6 +223,10 @@ function barrierReason({ run, template }: ModuleRecord): Reason[] {
 function retryReason(module: ModuleRecord, now: number): Reason[] {
   if (module.notBefore <= now) return [];
   if (isShareFull(module)) return [{ code: 'delivery', text: shareFullText(module) }];
+  if (isPostponed(module))
+    return [
+      { code: 'retry', text: `postponed by RetryLater for another ${formatDuration(module.notBefore - now)}` },
+    ];
   const { attempts } = specOf(module).retry;
   const after = afterText(module);
   if (module.inputsMissed > 0 && module.failures === 0)

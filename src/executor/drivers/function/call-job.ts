@@ -368,7 +368,8 @@ export class CallJob implements Job {
   /** Whether the function has thrown or timed out, given its `end` message. Call it before `returned`. */
   hasFailed(head: string): boolean {
     if (this.#state.name === 'stopping') return this.#state.code === 'MODULE_TIMEOUT';
-    return endOf(head).code === 'MODULE_THREW';
+    const { code, isPostponed } = endOf(head);
+    return code === 'MODULE_THREW' && isPostponed !== true;
   }
 
   /**

@@ -44,6 +44,7 @@ import type { CallOrigin, UnhandledKind } from './unhandled.ts';
 import { contextReads, watchContext, watchParams } from './watched-context.ts';
 import { WatchedEnvironment } from './watched-environment.ts';
 import { TASK_HOST, type ChildJobReply, type TaskHost } from '../../../ports/task-host.ts';
+import { POSTPONED_OUTPUT } from '../../../core/cell/spec/task-modules.ts';
 
 /** The output of a running function is flushed at this interval, so that it survives a crash. */
 const FLUSH_MS = 50;
@@ -75,6 +76,8 @@ interface Call {
   hasChildExited?: true;
   /** See `Outcome.isFinal`. */
   isFinal?: true;
+  /** Set if a task has thrown `RetryLater`. */
+  postponedMs?: number;
 }
 
 type Plain = Omit<ModuleContext, 'signal' | 'log' | 'progress'>;
@@ -141,6 +144,9 @@ let requestCount = 0;
 const taskHost: TaskHost = {
   markFinal() {
     if (current !== undefined) current.isFinal = true;
+  },
+  postpone(delayMs) {
+    if (current !== undefined) current.postponedMs = delayMs;
   },
   startJob: (job) =>
     new Promise((resolve) => {
@@ -326,6 +332,7 @@ function end(
     durationMs: performance.now() - current.startedAt,
     ...contextReads(),
     ...(current.isFinal && code !== '' && kind === 'end' && { isFinal: true }),
+    ...(current.postponedMs !== undefined && { isPostponed: true }),
     ...(current.warnings.length > 0 && {
       warning: clipText(current.warnings.join('; '), ERROR_MESSAGE_BYTES_MAX),
     }),
@@ -344,6 +351,10 @@ function end(
 
 /** Ends the current call with an error that it has thrown, or with `fatal`, has not caught. */
 function fail(error: unknown, kind: 'end' | 'fatal'): void {
+  if (kind === 'end' && current?.postponedMs !== undefined) {
+    const delay = JSON.stringify({ [POSTPONED_OUTPUT]: current.postponedMs });
+    return end('MODULE_THREW', thrownMessage(error, codeFolder), delay);
+  }
   capture(`${thrownReport(error, codeFolder)}\n`);
   const prefix = kind === 'fatal' ? 'uncaught error: ' : '';
   const values = current?.reportsError
