@@ -46,6 +46,8 @@ export const CPU_PER_MODULE_MAX = 10_000;
 export const LIMITS_PER_MODULE_MAX = 8;
 /** Upper bound for concurrency settings: the `max` of a `limit`, and a run's max-parallel. */
 export const PARALLEL_MAX = 100_000;
+/** Starts that all rate limits remember together. @limit jobs Further ones wait until some expire. */
+export const RATE_STARTS_MAX = 500_000;
 /** Waiting runs in a `concurrency` group with `queue: max`. @limit pipeline */
 export const GROUP_WAITING_MAX = 100;
 /** Entries in each of `inputs` and `outputs` of one module. @limit pipeline */

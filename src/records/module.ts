@@ -34,7 +34,7 @@ import {
   type PassthroughOf,
   trailing,
 } from './shape.ts';
-import { added, drop, passthrough } from './spec-field.ts';
+import { added, drop, refuse, passthrough } from './spec-field.ts';
 import { stepsAction } from './steps.ts';
 import { wait } from './automation/wait.ts';
 import { packages } from './packages.ts';
@@ -156,7 +156,12 @@ const retry = struct({
  * A concurrency limit. The module is claimed only while fewer than `max` claims in the cell hold
  * `key`.
  */
-export const limit = struct({ key: name, max: whole(1, limits.PARALLEL_MAX) });
+export const limit = struct({
+  key: name,
+  max: whole(1, limits.PARALLEL_MAX),
+  /** Makes it a rate limit, which counts the claims that were granted in this time instead. */
+  perMs: added(11, whole(1, limits.DURATION_MS_MAX), refuse('`limit.per`')),
+});
 
 const modulePolicy = struct({
   /** Priority from 1 to 10, or 0 to inherit the priority of the run. */

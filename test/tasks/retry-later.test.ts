@@ -70,5 +70,8 @@ test('a merge keeps the time of a postponed job, whether or not both sides had i
   for (const { run } of [shared, other.start()]) other.finish(run, postponed);
   cell.mergeFrom(other);
   const waits = [...cell.state.live].map(({ modules }) => modules[0]!.notBefore - cell.now);
-  assert.deepEqual(waits.map((ms) => Math.round(ms / HOUR_MS)), [1, 1]);
+  assert.deepEqual(
+    waits.map((ms) => Math.round(ms / HOUR_MS)),
+    [1, 1],
+  );
 });

@@ -3,7 +3,7 @@
  * one is not running.
  */
 import { cpuCell, memoryCell } from '../../core/text/usage.ts';
-import { clockDuration, wholeDuration } from '../../core/text/duration.ts';
+import { formatDuration, clockDuration, wholeDuration } from '../../core/text/duration.ts';
 import type { ModuleExplanationJson } from '../../http/views/queue.ts';
 import type { RunProgressJson } from '../../http/views/events.ts';
 import type { ModuleJson } from '../../http/views/runs.ts';
@@ -23,6 +23,7 @@ import { defineCommand, type Session } from '../command.ts';
 import { readOptions } from '../options.ts';
 import { moduleLogOptions } from './logs/flags.ts';
 import { printLogs } from './logs.ts';
+import type { Limit } from '../../records/module.ts';
 
 const list = defineCommand({
   usage: 'list <run>',
@@ -202,8 +203,7 @@ const columns = (now: number, titles: ReadonlyMap<string, string>): Column<Modul
   { head: 'PRIORITY', cell: (module) => String(module.priority), wide: true },
   {
     head: 'LIMITS',
-    cell: (module) =>
-      oneLine(module.limits.map(({ key, max }) => (max === 1 ? key : `${key}:${max}`)).join(',')),
+    cell: (module) => oneLine(module.limits.map(limitText).join(',')),
     wide: true,
   },
   { head: 'FILES', cell: (module) => filesCell(module), wide: true },
@@ -298,4 +298,9 @@ const NOTABLE_CPU_MS = 1_000;
 
 function hasNotableCpu({ cpuMs = 0, cpuAsked = 0 }: ModuleJson): boolean {
   return cpuMs >= NOTABLE_CPU_MS || cpuAsked > 1;
+}
+
+function limitText({ key, max, perMs }: Limit): string {
+  if (perMs !== undefined) return `${key}:${max}/${formatDuration(perMs).replaceAll(' ', '')}`;
+  return max === 1 ? key : `${key}:${max}`;
 }

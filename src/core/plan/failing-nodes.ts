@@ -160,7 +160,8 @@ export class FailingNodes {
     // reason still carries an earlier attempt's outcome. Comparing fences tells the two cases
     // apart.
     const hasFailed =
-      phase === 'failed' || (phase === 'ready' && last?.fence === fence && last.code !== POSTPONED_CODE);
+      phase === 'failed' ||
+      (phase === 'ready' && last?.fence === fence && last.code !== POSTPONED_CODE);
     if (!hasFailed || outcome.ok || !blamedCodes.has(outcome.error?.code ?? '')) return;
     // A repeated failure of the same module is no new evidence against the node.
     if (executions.some((other) => other.nodeId === nodeId && other.fence !== fence)) return;

@@ -5,7 +5,7 @@
  * requirements of waiting modules).
  */
 import { queueIsPaused } from '../cell/state/scheduling/admission.ts';
-import { limitIsFull } from '../cell/state/scheduling/permits.ts';
+import { counterOf, limitIsFull } from '../cell/state/scheduling/permits.ts';
 import { moduleAt, type CellState, type ModuleRecord } from '../cell/state/state.ts';
 import type {
   CellEvent,
@@ -127,8 +127,8 @@ export class Planner {
     this.pendingResults = shared.pendingResults;
     this.failing = shared.failing;
     this.ranks = shared.ranks;
-    this.ready = new ReadyModules(this.unapplied, this.pendingResults, (state, limit) =>
-      this.isLimitFull(state, limit),
+    this.ready = new ReadyModules(this.unapplied, this.pendingResults, (state, limit, now) =>
+      this.isLimitFull(state, limit, now),
     );
     this.placer = new Placer(
       this.proposals,
@@ -381,6 +381,7 @@ export class Planner {
       items.push(this.place(context, queue, capacity));
       if (items.length >= max) break;
     }
+    this.ready.restExhausted(state, now);
     return items;
   }
 
@@ -423,7 +424,7 @@ export class Planner {
   ): { readonly claims: ClaimItem[]; readonly recalls: readonly ModuleRecord[] } {
     const claims: ClaimItem[] = [];
     const isOpen = (bucket: Bucket): boolean =>
-      bucket.requirement.workerType === '' && !this.isFull(state, bucket);
+      bucket.requirement.workerType === '' && !this.isFull(state, bucket, now);
     const isSettled = !this.busy && !this.areWaiting && this.holds.length === 0;
     const recalls = this.ahead.plan({
       state,
@@ -451,7 +452,7 @@ export class Planner {
    * Pass it to `proposed` and later to `settled`, like any claim.
    */
   planForWorker(state: CellState, now: number, offer: WorkerOffer): ClaimItem | undefined {
-    const isOpen = (bucket: Bucket): boolean => !this.isFull(state, bucket);
+    const isOpen = (bucket: Bucket): boolean => !this.isFull(state, bucket, now);
     const module = takeForWorker(state, now, this.ready, offer, isOpen);
     if (module === undefined) return undefined;
     const item = { run: module.run.number, module: module.index, session: WORKER_SESSION };
@@ -497,6 +498,7 @@ export class Planner {
           now,
           Math.min(
             this.ready.nextRetryAt(),
+            this.ready.nextRateAt(),
             this.stragglers.nextAt(),
             this.ahead.nextAt,
             this.failing.nextAt(now),
@@ -610,7 +612,7 @@ export class Planner {
         if (queue !== undefined) advanceFront(front, queue);
         fronts.topChanged();
         if (fronts.peek() !== front) continue;
-        if (queue === undefined || this.isFull(state, bucket)) {
+        if (queue === undefined || this.isFull(state, bucket, now)) {
           fronts.pop();
           continue;
         }
@@ -695,19 +697,22 @@ export class Planner {
     const fronts: Front[] = [];
     for (const bucket of this.ready.buckets(state, now)) {
       if (bucket.requirement.workerType !== '') continue;
-      const queue = this.isFull(state, bucket) ? undefined : this.ready.head(state, bucket, now);
+      const queue = this.isFull(state, bucket, now)
+        ? undefined
+        : this.ready.head(state, bucket, now);
       if (queue !== undefined) fronts.push(frontOf(queue));
     }
     return new Heap<PlacedFront>(slotOrder(fronts), fronts);
   }
 
-  private isFull(state: CellState, { limits }: Bucket): boolean {
-    return limits.some((limit) => this.isLimitFull(state, limit));
+  private isFull(state: CellState, { limits }: Bucket, now: number): boolean {
+    return limits.some((limit) => this.isLimitFull(state, limit, now));
   }
 
-  private isLimitFull(state: CellState, limit: Limit): boolean {
-    const pending = this.unapplied.pendingPermits(limit.key) + this.suspects.heldPermits(limit.key);
-    return limitIsFull(state, limit, pending);
+  private isLimitFull(state: CellState, limit: Limit, now: number): boolean {
+    const counter = counterOf(limit);
+    const pending = this.unapplied.pendingPermits(counter) + this.suspects.heldPermits(counter);
+    return limitIsFull(state, limit, pending, now);
   }
 
   private othersCouldBegin(

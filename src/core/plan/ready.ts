@@ -44,7 +44,7 @@ const PROPOSED = 2;
 /** Interval at which the priorities of waiting queues are recomputed (see aging.ts). */
 const AGE_EVERY_MS = 1_000;
 
-type LimitCheck = (state: CellState, limit: Limit) => boolean;
+type LimitCheck = (state: CellState, limit: Limit, now: number) => boolean;
 
 interface Retry {
   readonly at: number;
@@ -237,8 +237,19 @@ export class ReadyModules {
     if (this.retries.size < before) this.file(run, module, now);
   }
 
-  /** Enqueues the modules whose retry is due. */
+  /** Sets aside the buckets whose rate limit is used up, until `wake` finds it free. */
+  restExhausted(state: CellState, now: number): void {
+    this.queues.rest((limit) => state.rates.freeAt(limit), now);
+  }
+
+  /** Returns the time at which a rate limit next admits a waiting module, or Infinity. */
+  nextRateAt(): number {
+    return this.queues.nextWakeAt();
+  }
+
+  /** Enqueues the modules whose retry is due, and those whose rate limit admits them again. */
   wake(now: number): void {
+    this.queues.wake(now);
     for (
       let top = this.retries.peek();
       top !== undefined && top.at <= now;
@@ -330,7 +341,7 @@ export class ReadyModules {
         this.retries.push({ at: now, module });
         continue;
       }
-      const full = waits ? this.fullUncheckedLimit(state, queue) : undefined;
+      const full = waits ? this.fullUncheckedLimit(state, queue, now) : undefined;
       if (full !== undefined) {
         this.queues.waitFor(queue, full, now);
         continue;
@@ -351,9 +362,10 @@ export class ReadyModules {
   private fullUncheckedLimit(
     state: CellState,
     { uncheckedLimits, group }: Queue,
+    now: number,
   ): Limit | undefined {
     if (uncheckedLimits.length === 0) return undefined;
-    const isFull = (limit: Limit): boolean => this.isFull(state, limit);
+    const isFull = (limit: Limit): boolean => this.isFull(state, limit, now);
     return group!.bucket.limits.some(isFull) ? undefined : uncheckedLimits.find(isFull);
   }
 
@@ -369,7 +381,8 @@ export class ReadyModules {
     module: ModuleRecord = queue.modules.peek()!,
   ): void {
     this.users.served(queue, session, now);
-    const isFull = ({ limits }: Bucket): boolean => limits.some((one) => this.isFull(state, one));
+    const isFull = ({ limits }: Bucket): boolean =>
+      limits.some((one) => this.isFull(state, one, now));
     this.pipelines.served(queue, now, isFull);
     const { run } = queue;
     run.marks[module.index] = PROPOSED;

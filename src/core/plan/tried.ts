@@ -18,6 +18,7 @@ export function triedNodes({ executions, staleFence }: ModuleRecord): Tried {
   if (executions.length === 0) return nowhere;
   const tried = new Map<NodeId, number>();
   for (const { fence, nodeId, code } of executions)
-    if (fence > staleFence && code !== POSTPONED_CODE) tried.set(nodeId, (tried.get(nodeId) ?? 0) + 1);
+    if (fence > staleFence && code !== POSTPONED_CODE)
+      tried.set(nodeId, (tried.get(nodeId) ?? 0) + 1);
   return tried;
 }

@@ -5,7 +5,7 @@
  * because a finished run drops most of its specification.
  */
 import type { Requirement } from '../cell/spec/matching.ts';
-import { limitsOf } from '../cell/state/scheduling/permits.ts';
+import { counterOf, limitsOf } from '../cell/state/scheduling/permits.ts';
 import type { ModuleRecord } from '../cell/state/state.ts';
 import { addMilliCpu, chargeOf } from '../cell/state/users/slots.ts';
 import type { Limit } from '../cell/spec/types.ts';
@@ -68,7 +68,7 @@ export class Unapplied {
     return this.runs.get(run)?.claims ?? 0;
   }
 
-  /** Returns the pending change to the number of permits held for a limit key. */
+  /** Returns the pending change to the number of permits held for a limit's `counterOf`. */
   pendingPermits(key: string): number {
     return this.seats.get(key) ?? 0;
   }
@@ -94,7 +94,7 @@ export class Unapplied {
 
   /** Reserves the resources of a planned claim. */
   claim(module: ModuleRecord, session: SessionId): Holding {
-    const holding = this.hold(module, session);
+    const holding = this.hold(module, session, limitsOf(module));
     this.reserved.add(session, holding.requirement);
     if (isSuspect(module)) this.suspects.add(holding);
     holding.change.starts++;
@@ -112,7 +112,8 @@ export class Unapplied {
 
   /** Counts the resources of a claim as free because its result has been proposed. */
   end(module: ModuleRecord, session: SessionId): Holding {
-    const holding = this.hold(module, session);
+    // A start counts against a rate even after its execution has ended.
+    const holding = this.hold(module, session, permitLimitsOf(module));
     this.freed.add(session, holding.requirement);
     this.count(holding, -1);
     return holding;
@@ -124,12 +125,12 @@ export class Unapplied {
     this.leave(holding.change);
   }
 
-  private hold(module: ModuleRecord, session: SessionId): Holding {
+  private hold(module: ModuleRecord, session: SessionId, limits: readonly Limit[]): Holding {
     return {
       session,
       change: this.changeOf(module.run.number),
       requirement: module.requirement,
-      limits: limitsOf(module),
+      limits,
       user: module.run.user,
       charge: chargeOf(module.run, module.requirement),
     };
@@ -140,10 +141,16 @@ export class Unapplied {
     this.changedUsers.add(user);
     change.claims += by;
     change.milliCpu += by * requirement.milliCpu;
-    for (const { key } of limits) {
+    for (const limit of limits) {
+      const key = counterOf(limit);
       const seats = this.pendingPermits(key) + by;
       if (seats === 0) this.seats.delete(key);
       else this.seats.set(key, seats);
     }
   }
+}
+
+function permitLimitsOf(module: ModuleRecord): readonly Limit[] {
+  const limits = limitsOf(module);
+  return limits.length === 0 ? limits : limits.filter(({ perMs }) => perMs === undefined);
 }

@@ -34,9 +34,13 @@ export const jobOptionsShape = {
     description: 'Returns the unfinished job of this task and value, if there is one',
   }),
   mutex: z.string().exactOptional().meta({ description: 'A lock that the task holds' }),
-  limit: z.strictObject({ key: z.string(), max: z.int() }).exactOptional().meta({
-    description: 'Starts the task only while fewer than `max` modules hold `key`',
-  }),
+  limit: z
+    .strictObject({ key: z.string(), max: z.int(), per: z.string().exactOptional() })
+    .exactOptional()
+    .meta({
+      description:
+        'Starts the task only while fewer than `max` modules hold `key`, or have started with it in the duration `per`',
+    }),
 };
 
 const jobSchema = z.strictObject({

@@ -292,7 +292,7 @@ const moduleView = z.strictObject({
   generation: count,
   note: z.string(),
   priority: count,
-  limits: z.array(z.strictObject({ key: z.string(), max: count })),
+  limits: z.array(z.strictObject({ key: z.string(), max: count, perMs: count.exactOptional() })),
   copy: z
     .strictObject({ node: z.string(), nodeId: z.string(), fence: count, startedAt: time })
     .nullable()

@@ -1,6 +1,6 @@
 /** The options of a job, as a request carries them. Every bundle of tasks includes this file. */
 import { optionError } from '../../errors.ts';
-import { NAME_LENGTH_MAX, PARALLEL_MAX } from '../../records/limits.ts';
+import { DURATION_MS_MAX, NAME_LENGTH_MAX, PARALLEL_MAX } from '../../records/limits.ts';
 import { DURATION_FORM, parseDuration } from '../text/units.ts';
 
 export const jobOptionNames = ['delay', 'debounce', 'unique', 'mutex', 'limit'] as const;
@@ -15,7 +15,7 @@ export interface JobFields {
   readonly debounce?: string;
   readonly unique?: string;
   readonly mutex?: string;
-  readonly limit?: { readonly key: string; readonly max: number };
+  readonly limit?: { readonly key: string; readonly max: number; readonly per?: string };
 }
 
 /**
@@ -82,12 +82,22 @@ function checkedName(option: string, name: unknown): string {
 }
 
 function checkedLimit(limit: unknown): NonNullable<JobFields['limit']> {
-  const { key, max, ...others } = (limit ?? {}) as Record<string, unknown>;
+  const { key, max, per, ...others } = (limit ?? {}) as Record<string, unknown>;
   const isCount = typeof max === 'number' && Number.isInteger(max) && max >= 1;
   if (isCount && max <= PARALLEL_MAX && Object.keys(others).length === 0)
-    return { key: checkedName('limit.key', key), max };
+    return {
+      key: checkedName('limit.key', key),
+      max,
+      ...(per !== undefined && { per: checkedPeriod(per) }),
+    };
   throw optionError(
     'limit',
-    `\`limit\` must be { key, max }, where max is the number of jobs that run at once, from 1 to ${PARALLEL_MAX}`,
+    `\`limit\` must be { key, max } or { key, max, per }, where max is the number of jobs that run at once or start in that time, from 1 to ${PARALLEL_MAX}`,
   );
+}
+
+function checkedPeriod(per: unknown): string {
+  const ms = typeof per === 'string' ? (parseDuration(per) ?? 0) : 0;
+  if (ms >= 1 && ms <= DURATION_MS_MAX) return per as string;
+  throw optionError('limit', `\`limit.per\` must be from 1ms to 30d, as ${DURATION_FORM}`);
 }

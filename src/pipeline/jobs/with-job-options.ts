@@ -36,13 +36,31 @@ export function jobSettingsOf(
   const { delay, debounce, unique, mutex, limit } = options;
   const digestOf = (value: string): string =>
     new Hasher().text(submittedTaskOf(spec)!.action.sourceName).text(name).text(value).hex();
-  const limits = [mutex === undefined ? [] : { key: mutex, max: 1 }, limit ?? []].flat();
+  const limits = [
+    mutex === undefined ? [] : { key: mutex, max: 1 },
+    limit ? limitOf(limit) : [],
+  ].flat();
+  if (limits.length > 0) checkPeriods([...modulePolicy(submittedTaskOf(spec)!).limits, ...limits]);
   return {
     ...(delay !== undefined && delaySettings(spec, delay, now)),
     ...(debounce !== undefined && { debounce: digestOf(debounce) }),
     ...(unique !== undefined && { unique: digestOf(unique) }),
     ...(limits.length > 0 && { limits }),
   };
+}
+
+function limitOf({ key, max, per }: NonNullable<JobFields['limit']>): Limit {
+  return { key, max, ...(per !== undefined && { perMs: parseDuration(per)! }) };
+}
+
+/** A module has one limit for each key, and limits with other periods cannot be combined. */
+function checkPeriods(limits: readonly Limit[]): void {
+  for (const { key, perMs } of limits)
+    if (limits.some((other) => other.key === key && other.perMs !== perMs))
+      throw optionError(
+        'limit',
+        `The job and its task use the key ${key} with different values of \`per\`; give each limit a key of its own`,
+      );
 }
 
 /** @throws SkeinError OPTION_INVALID if there are options, but the run is not that of a task */

@@ -18,6 +18,8 @@ import { formatDuration } from '../../core/text/duration.ts';
 import { formatList } from '../../core/text/list.ts';
 import { workerTypeOf } from '../../records/actions.ts';
 import { anyRequires } from '../../core/cell/spec/matching.ts';
+import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
+import type { Limit } from '../../records/module.ts';
 
 /** The maximum number of names shown for one wave, dependency list or path. */
 const NAMES_SHOWN_MAX = 8;
@@ -103,21 +105,22 @@ function httpWorkerLines({ modules }: Planned, shownMax: number): string[] {
   });
 }
 
+function limitLabel({ key, max, perMs }: Limit): string {
+  if (perMs !== undefined) return `Limit of ${max} per ${formatDuration(perMs)}, ${key}`;
+  return max === 1 ? `Mutex ${key}` : `Limit of ${max}, ${key}`;
+}
+
 /** Describes the limits and policies that also affect when a module starts. */
 function policyLines(spec: Planned, shownMax: number): string[] {
   const { parallelMax, barrier } = spec.policy ?? ordinaryRun;
-  const holders = new Map<string, { readonly max: number; readonly positions: number[] }>();
+  const holders = new Map<string, number[]>();
   spec.modules.forEach((module, position) => {
-    for (const { key, max } of modulePolicy(module).limits) {
-      const known = holders.get(`${max} ${key}`) ?? { max, positions: [] };
-      holders.set(`${max} ${key}`, known);
-      known.positions.push(position);
-    }
+    for (const limit of modulePolicy(module).limits)
+      getOrCreate(holders, limitLabel(limit), () => []).push(position);
   });
   const limits = Array.from(
     holders,
-    ([name, { max, positions }]) =>
-      `${max === 1 ? 'Mutex' : `Limit of ${max},`} ${name.slice(name.indexOf(' ') + 1)}: ${formatList(namesOf(spec, positions), { max: shownMax })}`,
+    ([label, positions]) => `${label}: ${formatList(namesOf(spec, positions), { max: shownMax })}`,
   );
   const parallel =
     parallelMax === 0 ? [] : [`At most ${formatCount(parallelMax, 'module')} at a time`];

@@ -33,8 +33,10 @@ export interface JobOptions extends SubmitOptions {
   readonly unique?: string | undefined;
   /** The name of a lock that the task holds while it runs. All tasks in the cluster share the names. */
   readonly mutex?: string | undefined;
-  /** Starts the task only while fewer than `max` tasks in the cluster run with this `key`. */
-  readonly limit?: { readonly key: string; readonly max: number } | undefined;
+  /** Starts the task only while fewer than `max` tasks in the cluster run with this `key`. With `per`, such as `'1s'`, it counts those that have started in that time instead. */
+  readonly limit?:
+    | { readonly key: string; readonly max: number; readonly per?: string }
+    | undefined;
 }
 
 /** The options of `run` and `map`. */

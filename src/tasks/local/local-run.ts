@@ -175,7 +175,7 @@ class LocalRun {
   async #retry(call: Call): Promise<Returned | TaskError> {
     const checkpointDir =
       call.task.module.checkpoint === undefined ? '' : await this.#files.newDirectory();
-    for (let attempt = 1, postponements = 0; ; ) {
+    for (let attempt = 1, postponements = 0; ;) {
       this.#signal.throwIfAborted();
       const returned = await this.#attempt(call, attempt, checkpointDir);
       if (!('error' in returned)) return returned;

@@ -114,7 +114,10 @@ test('the reference of skein/tasks matches its declarations', () => {
         ...declarationsOf('src/tasks/local/types.ts'),
       ),
       client: sections(...declarationsOf('src/tasks/client/types.ts')),
-      errors: sections(declared('tasks/task-error.ts', 'TaskError'), declared('tasks/retry-later.ts', 'RetryLater')),
+      errors: sections(
+        declared('tasks/task-error.ts', 'TaskError'),
+        declared('tasks/retry-later.ts', 'RetryLater'),
+      ),
     }),
   );
 });

@@ -188,7 +188,7 @@ export function encodeJob(job: JobFields): EncodedValue[] {
     ...fields,
     debounce,
     unique,
-    limits.map(({ key, max }) => [key, max]),
+    limits.map(({ key, max, perMs }) => (perMs === undefined ? [key, max] : [key, max, perMs])),
     earlierRuns,
     homes.map(({ cell, number }) => [cell, number]),
   ];
@@ -226,7 +226,11 @@ function readExtras(reader: EncodedReader): JobExtras {
 
 function readLimit(plain: EncodedValue): Limit {
   const reader = new EncodedReader(plain, 'limit of a job');
-  const read = { key: reader.text(), max: reader.count() };
+  const read = {
+    key: reader.text(),
+    max: reader.count(),
+    ...(reader.remaining > 0 && { perMs: reader.count() }),
+  };
   if (!isLimit(read)) throw damaged('a stored job has an invalid limit');
   return read;
 }

@@ -14,6 +14,7 @@ import { encodeTables } from '../tables/snapshot.ts';
 import { encodeSeen } from '../backlog/sections.ts';
 import { allSeen, doubtedCells } from '../state/backlog/seen.ts';
 import { textsOf } from '../spec/encoding/record-encoding.ts';
+import { withRates } from '../state/scheduling/rates.ts';
 
 /** The cluster-wide state of the source cell, which a merge sends before the runs. */
 export interface MergeHeader {
@@ -103,16 +104,19 @@ export function runChunk(
 }
 
 /**
- * Encodes the replicated tables and the audit log as a merge chunk, with the replies to writes that
+ * Encodes the replicated tables, the audit log and the rates as a merge chunk, with the replies to writes that
  * a client may still resend.
  */
-export function tablesChunk(sender: Sender, { tables, writes, audit }: CellState): EncodedValue {
+export function tablesChunk(
+  sender: Sender,
+  { tables, writes, audit, rates }: CellState,
+): EncodedValue {
   return [
     'tables',
     senderPlain(sender),
     encodeTables(tables),
     encodeWrites(writes),
-    ...encodeAuditLog(audit),
+    ...withRates(encodeAuditLog(audit), rates),
   ];
 }
 

@@ -45,7 +45,7 @@ import {
   type MergeHeader,
   type Sender,
 } from './chunks.ts';
-import { shiftTimes } from './clock-offset.ts';
+import { shiftedTime, shiftTimes } from './clock-offset.ts';
 import { mergeTermHistory, readTermHistory } from '../state/lineage/term-history.ts';
 import {
   freeOrigins,
@@ -86,6 +86,7 @@ import {
   takeOlderKeys,
 } from '../../../upgrade/state/merge/older-source.ts';
 import { lastNumber } from '../batches/numbers.ts';
+import { readRates } from '../state/scheduling/rates.ts';
 
 type ImportCommand = CommandOf<'adopt'>;
 
@@ -140,7 +141,7 @@ function unpack(
   if (what === 'job') return takeJob(state, command.cell, sender, reader, events);
   if (what === 'keys') return takeKeys(state, sender, reader);
   if (what === 'remaining') return takeRemaining(state, reader, events);
-  if (what === 'tables') takeTables(state, command.cell, reader, events);
+  if (what === 'tables') takeTables(state, command.cell, sender, reader, events);
   else if (what === 'run') {
     const refusal = takeRun(state, command, sender, reader, events);
     if (refusal !== undefined) return refusal;
@@ -207,12 +208,16 @@ function differsBeforeSplit(state: CellState, source: CellId, { requests }: Merg
 function takeTables(
   state: CellState,
   cell: CellId,
+  sender: Sender,
   reader: EncodedReader,
   events: CellEvent[],
 ): void {
   const [tables, writes] = [readTables(reader.list()), readWrites(reader.list())];
   const ownTriggers = triggerIds(state);
   const entries = readAuditEntries(reader);
+  const timeOf = (at: number): number =>
+    Math.min(state.now, shiftedTime(at, state.now - sender.now));
+  state.rates.merge(readRates(reader, timeOf));
   if (!mutant(state.hooks, 'audit-log-not-merged')) mergeAuditLog(state.audit, entries);
   alignRanTimes(state, tables);
   mergeHistory(state, tables, () => events.push(...mergeTables(state, tables)));

@@ -23,7 +23,7 @@ import { isExclusive } from '../spec/policy.ts';
 import { type Applied, rejected } from '../spec/reply.ts';
 import { byPosition } from './reuse/cache.ts';
 import { tryReuse } from './reuse/reuse.ts';
-import { endingIsOver } from '../state/scheduling/permits.ts';
+import { endingIsOver, recordRateStart } from '../state/scheduling/permits.ts';
 import { moduleAt, type CellState, type ModuleRecord, type SessionRecord } from '../state/state.ts';
 import type { CellEvent, ModuleSpec, ReleaseReason } from '../spec/types.ts';
 import { sentence } from '../spec/sentences.ts';
@@ -143,6 +143,7 @@ function takeClaim(
 ): void {
   inheritCheckpoint(state, module);
   setClaim(state, module, session, fence, withInterruptionWarning(module, ''), holder);
+  recordRateStart(state, module, fence);
   const writable = editModule(state, module);
   writable.readyAt = Math.max(readyAt(module), module.notBefore);
   writable.hedged = false;

@@ -84,6 +84,7 @@ import { VALUE_LENGTH_PER_STEP } from '../../lib/values/opaque-json.ts';
 import { indexLiveRun } from '../state/scheduling/live-runs.ts';
 import { BacklogReader, isBacklogSection } from '../backlog/sections.ts';
 import { lastNumber } from '../batches/numbers.ts';
+import { readRates } from '../state/scheduling/rates.ts';
 
 /** Reading or deriving one run, and one module of it, costs this many `Slice` steps. */
 const RUN_STEPS = 200;
@@ -307,6 +308,7 @@ function* readHeader(
     Object.assign(state.tables, yield* readTablesInSlices(reader.list(), slice));
     for (const [write, reply] of readWrites(reader.list())) state.writes.set(write, reply);
     for (const entry of readAuditEntries(reader)) addAuditEntry(state.audit, entry);
+    state.rates.merge(readRates(reader));
   }
   reader.end();
   return { runs, requests };

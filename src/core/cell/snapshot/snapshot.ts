@@ -44,6 +44,7 @@ export { fromPieces, fromSections } from './restore.ts';
 import { areCodesStored } from '../state/notes/note-codes.ts';
 import { backlogSections, type BacklogSection } from '../backlog/sections.ts';
 import { getOrCreate } from '../../lib/collections/get-or-create.ts';
+import { withRates } from '../state/scheduling/rates.ts';
 
 export interface RunSection {
   readonly run: RunNumber;
@@ -155,7 +156,7 @@ function optionalPlain(state: CellState): EncodedValue[] {
     state.sharedRevision,
     encodeTables(state.tables),
     encodeWrites(state.writes),
-    ...encodeAuditLog(state.audit),
+    ...withRates(encodeAuditLog(state.audit), state.rates),
   ];
 }
 

@@ -29,15 +29,21 @@ function limited(spec: RunSpec, limits: readonly Limit[]): ModuleSpec[] {
   return spec.modules.map((one) => (one === task ? withLimits(one, limits) : one));
 }
 
+/** Whether the previous release would not run a job with these settings correctly. */
+export function needsCurrentLevel({ limits = [] }: JobSettings): boolean {
+  return limits.some(({ perMs }) => perMs !== undefined);
+}
+
 /** A job can tighten a limit of its task, but not loosen it. */
 export function withLimits(task: ModuleSpec, added: readonly Limit[]): ModuleSpec {
   if (added.length === 0) return task;
   const policy = modulePolicy(task);
-  const maxByKey = new Map<string, number>();
-  for (const { key, max } of [...policy.limits, ...added])
-    maxByKey.set(key, Math.min(max, maxByKey.get(key) ?? max));
-  const limits = Array.from(maxByKey, ([key, max]) => ({ key, max }));
-  return { ...task, policy: { ...policy, limits } };
+  const byKey = new Map<string, Limit>();
+  for (const limit of [...policy.limits, ...added]) {
+    const first = byKey.get(limit.key) ?? limit;
+    byKey.set(limit.key, { ...first, max: Math.min(first.max, limit.max) });
+  }
+  return { ...task, policy: { ...policy, limits: [...byKey.values()] } };
 }
 
 /** Appends a wait, and makes the first modules come after it. */

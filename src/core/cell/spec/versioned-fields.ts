@@ -67,5 +67,7 @@ export function needsNewer(word: string): SkeinError {
  * cell's level at the time of submission.
  */
 export function versionedFingerprint(spec: RunSpec): string {
-  return jsonText(features.map(({ usage }) => (usage(spec) ?? null) as never));
+  // Unused features are left out, so that a new one does not change stored fingerprints.
+  const usages = features.map(({ name, usage }) => [name, usage(spec)]);
+  return jsonText(usages.filter(([, usage]) => usage !== undefined) as never);
 }

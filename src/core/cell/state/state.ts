@@ -47,6 +47,7 @@ import { holderOf, WORKER_SESSION } from '../../lib/worker-ids.ts';
 import { ResultCache } from './cache/result-cache.ts';
 import { SharedParts } from './finished/shared-parts.ts';
 import { Backlog } from './backlog/backlog.ts';
+import { Rates } from './scheduling/rates.ts';
 
 /** The codecs that the reducer depends on. They must be pure and behave the same on every node. */
 export interface CellHooks {
@@ -612,7 +613,7 @@ export interface CellState {
   /** The latest changes that clients made. */
   readonly audit: AuditLog;
   /**
-   * The log index at which a client last changed `tables`, `writes` or `audit`. A merge must
+   * The log index at which a client last changed `tables`, `writes` or `audit`, or a claim `rates`. A merge must
    * transfer all changes up to this index.
    */
   sharedRevision: LogIndex;
@@ -632,6 +633,8 @@ export interface CellState {
   readonly awaitingCopies: Set<Fence>;
   /** Derived: the permits of live and stopping claims, by limit key and fence. */
   readonly permits: Map<string, Map<Fence, Permit>>;
+  /** The recent starts under each rate limit. */
+  readonly rates: Rates;
   /** Derived: the CPU that each user's live claims hold, in thousandths of a slot. */
   readonly milliCpuByUser: Map<string, number>;
   /** Derived: the concurrency groups of live runs, by key. */
@@ -788,6 +791,7 @@ export function createCell(hooks: CellHooks): CellState {
     ending: new Map(),
     awaitingCopies: new Set(),
     permits: new Map(),
+    rates: new Rates(),
     milliCpuByUser: new Map(),
     groups: new Map(),
     nodeNames: new Map(),

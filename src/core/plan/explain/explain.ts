@@ -447,7 +447,10 @@ function groupKey(module: ModuleRecord, now: number): string {
   const limits = limitsOf(module);
   const retry = notBefore > now ? `${notBefore} ${failures}` : '';
   const followed = specOf(module).affinity?.module ?? '';
-  const keys = limits.length === 0 ? '' : limits.map(({ key, max }) => `${max} ${key}`).join('\n');
+  const keys =
+    limits.length === 0
+      ? ''
+      : limits.map(({ key, max, perMs = 0 }) => `${max} ${perMs} ${key}`).join('\n');
   return `${priorityOf(run.spec, specOf(module))} ${retry} ${followed} ${requirement.key}\n${keys}`;
 }
 

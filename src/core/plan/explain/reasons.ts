@@ -225,7 +225,10 @@ function retryReason(module: ModuleRecord, now: number): Reason[] {
   if (isShareFull(module)) return [{ code: 'delivery', text: shareFullText(module) }];
   if (isPostponed(module))
     return [
-      { code: 'retry', text: `postponed by RetryLater for another ${formatDuration(module.notBefore - now)}` },
+      {
+        code: 'retry',
+        text: `postponed by RetryLater for another ${formatDuration(module.notBefore - now)}`,
+      },
     ];
   const { attempts } = specOf(module).retry;
   const after = afterText(module);
@@ -391,6 +394,7 @@ function apartReasons(
 function limitReasons(state: CellState, module: ModuleRecord, now: number): Reason[] {
   return limitsOf(module).flatMap((limit): Reason[] => {
     if (limit.key === REMOTE_KEY) return [];
+    if (limit.perMs !== undefined) return rateReasons(state, limit, now);
     const holders = holdersOf(state, limit.key);
     if (holders.length >= limit.max && isOwnKey(limit.key))
       return [
@@ -409,6 +413,14 @@ function limitReasons(state: CellState, module: ModuleRecord, now: number): Reas
           },
         ];
   });
+}
+
+function rateReasons({ rates }: CellState, limit: Limit, now: number): Reason[] {
+  const waitMs = rates.freeAt(limit) - now;
+  if (waitMs <= 0) return [];
+  const rate = `${limit.max} per ${formatDuration(limit.perMs!)}`;
+  const text = `rate limit ${limit.key} (${rate}) admits the next start in ${formatDuration(waitMs)}`;
+  return [{ code: 'limit', text, awaits: `the rate limit ${limit.key}` }];
 }
 
 function limitText(

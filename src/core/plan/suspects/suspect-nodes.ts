@@ -1,7 +1,7 @@
 /** Finds empty nodes for suspects, and empties one if there is none. See DESIGN.md. */
 import { readyAt } from '../../cell/state/history/execution-history.ts';
 import { sessionFits } from '../../cell/state/scheduling/node-capacity.ts';
-import { limitsOf } from '../../cell/state/scheduling/permits.ts';
+import { counterOf, limitsOf } from '../../cell/state/scheduling/permits.ts';
 import { isolatesSuspects, suspectOn } from '../../cell/state/scheduling/suspects.ts';
 import type { CellState, ModuleRecord, SessionRecord } from '../../cell/state/state.ts';
 import { mutant } from '../../lib/mutants.ts';
@@ -85,7 +85,8 @@ export class SuspectNodes {
     if (best === undefined) return;
     closeCapacity(best);
     this.holds.push({ suspect, session: best.record });
-    for (const { key } of limitsOf(suspect)) this.permits.set(key, this.heldPermits(key) + 1);
+    for (const key of limitsOf(suspect).map(counterOf))
+      this.permits.set(key, this.heldPermits(key) + 1);
   }
 
   private claimsOn({ record }: NodeCapacity): number {

@@ -23,6 +23,7 @@ import { joinLine, leaveLine, newLines, nextRise, raiseLevels, rankLine } from '
 import { groupBefore, newCounts, rankOf, UNRANKED } from './ranks.ts';
 import { isSuspect } from '../../cell/state/scheduling/suspects.ts';
 import { EAGER_BUCKETS_MAX } from '../limits.ts';
+import { RestingBuckets } from './resting-buckets.ts';
 
 function bucketKey(
   requirement: Requirement,
@@ -32,18 +33,43 @@ function bucketKey(
   const key = hasSuspects ? `suspects ${requirement.key}` : requirement.key;
   return limits.length === 0
     ? key
-    : JSON.stringify([key, ...limits.flatMap((limit) => [limit.key, limit.max])]);
+    : JSON.stringify([key, ...limits.flatMap((limit) => [limit.key, limit.max, limit.perMs])]);
 }
 
 export class Buckets {
   private readonly buckets = new Map<string, Bucket>();
+  /** The buckets whose rate limit is used up. There may be one per customer, so plans skip them. */
+  private readonly resting = new RestingBuckets();
+  /** Those of `buckets` that have a rate limit. */
+  private readonly rated = new Set<Bucket>();
 
   clear(): void {
     this.buckets.clear();
+    this.resting.clear();
+    this.rated.clear();
   }
 
+  /** Returns the buckets that are not resting. */
   all(): Iterable<Bucket> {
     return this.buckets.values();
+  }
+
+  /** Lets the buckets rest whose rates admit no claim now. */
+  rest(freeAt: (limit: Limit) => number, now: number): void {
+    for (const bucket of this.rated) {
+      const until = Math.max(...bucket.limits.map((limit) => freeAt(limit)));
+      if (until <= now) continue;
+      this.remove(bucket);
+      this.resting.add(bucket, until);
+    }
+  }
+
+  wake(now: number): void {
+    while (this.resting.nextAt <= now) this.add(this.resting.takeNext());
+  }
+
+  nextWakeAt(): number {
+    return this.resting.nextAt;
   }
 
   /**
@@ -137,7 +163,7 @@ export class Buckets {
     if (lines.size > 0) return this.rank(group, now);
     user.groups.delete(bucket.key);
     bucket.users.remove(group);
-    if (bucket.users.size === 0) this.buckets.delete(bucket.key);
+    if (bucket.users.size === 0) this.remove(bucket);
   }
 
   /**
@@ -190,18 +216,32 @@ export class Buckets {
     const all = limitsOf(module);
     const isExact =
       this.buckets.size < EAGER_BUCKETS_MAX ||
-      this.buckets.has(bucketKey(requirement, all, hasSuspects));
+      this.find(bucketKey(requirement, all, hasSuspects)) !== undefined;
     const limits = isExact
       ? all
       : all.filter((one) => awaitedLimits.some(({ key }) => key === one.key));
     queue.uncheckedLimits = all.filter((limit) => !limits.includes(limit));
     const key = bucketKey(requirement, limits, hasSuspects);
-    let bucket = this.buckets.get(key);
+    let bucket = this.find(key);
     if (bucket === undefined) {
       const kind = kindOf(requirement, limits, hasSuspects);
       bucket = { key, requirement, limits, hasSuspects, kind, users: new IndexedHeap(groupBefore) };
-      this.buckets.set(key, bucket);
+      this.add(bucket);
     }
     return bucket;
+  }
+
+  private find(key: string): Bucket | undefined {
+    return this.buckets.get(key) ?? this.resting.get(key);
+  }
+
+  private add(bucket: Bucket): void {
+    this.buckets.set(bucket.key, bucket);
+    if (bucket.limits.some(({ perMs }) => perMs !== undefined)) this.rated.add(bucket);
+  }
+
+  private remove(bucket: Bucket): void {
+    if (this.buckets.delete(bucket.key)) this.rated.delete(bucket);
+    else this.resting.delete(bucket.key);
   }
 }

@@ -8,7 +8,7 @@ import {
   queueIsPaused,
   runProblem,
 } from '../../../core/cell/state/scheduling/admission.ts';
-import { limitIsFull, limitsOf } from '../../../core/cell/state/scheduling/permits.ts';
+import { counterOf, limitIsFull, limitsOf } from '../../../core/cell/state/scheduling/permits.ts';
 import {
   countOf,
   isRunFinal,
@@ -52,11 +52,13 @@ export function demandsOf(state: CellState, now: number): Demand[] {
       if (module.phase !== 'ready' || module.notBefore > now) continue;
       if (module.requirement.workerType !== '') continue;
       if (left-- <= 0) return [...demands.values()];
-      if (admissionProblem(state, module) !== '' || waitsForInputs(state, module, now)) continue;
+      if (admissionProblem(state, module, now) !== '' || waitsForInputs(state, module, now))
+        continue;
       if (isOverSlotLimit(state, module, milliCpuByUser.get(run.user))) continue;
       const limits = limitsOf(module);
-      if (limits.some((limit) => limitIsFull(state, limit, permits.get(limit.key)))) continue;
-      for (const { key } of limits) permits.set(key, (permits.get(key) ?? 0) + 1);
+      if (limits.some((limit) => limitIsFull(state, limit, permits.get(counterOf(limit)), now)))
+        continue;
+      for (const key of limits.map(counterOf)) permits.set(key, (permits.get(key) ?? 0) + 1);
       const { requirement } = module;
       addMilliCpu(milliCpuByUser, run.user, chargeOf(run, requirement));
       const demand = demands.get(requirement.key) ?? { requirement, count: 0 };

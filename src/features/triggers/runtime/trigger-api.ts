@@ -197,7 +197,7 @@ export class RuntimeTriggerApi implements TriggerApi {
       ...(job && { job }),
       ...(request.parent !== undefined && { parent: request.parent }),
     };
-    return answerOf(await this.#request(fire, request, spec));
+    return answerOf(await this.#request(fire, request, request.spec));
   }
 
   async fireJobs(request: JobsRequest): Promise<(FireAnswer | SkeinError | undefined)[]> {

@@ -1,5 +1,6 @@
 /** Reads how a module is scheduled relative to others: `priority`, `mutex`, `limit` and `hedge`. */
 import {
+  DURATION_MS_MAX,
   HEDGE_FACTOR_MAX,
   HEDGE_FACTOR_MIN,
   LIMITS_PER_MODULE_MAX,
@@ -35,6 +36,11 @@ const limitType = types.map({
     description: 'The maximum number of modules with this key that run at once.',
     required: true,
   },
+  per: {
+    type: types.duration,
+    description:
+      'Makes it a rate limit: at most `max` executions are assigned to nodes in any period of this length, including retries. Limits of the same key without `per` count separately.',
+  },
 });
 const limitKeys = types.keyNames(limitType);
 
@@ -69,7 +75,7 @@ export const policyField = defineField({
     limit: {
       type: types.oneOrList(limitType, { maxItems: LIMITS_PER_MODULE_MAX }),
       description:
-        'Limits how many modules with the same key run at once, across all runs in the cluster.',
+        'Limits how many modules with the same key run at once, or start in a period, across all runs in the cluster.',
       reference: 'src/pipeline/fields/module/limit.md',
     },
   },
@@ -84,7 +90,7 @@ export const policyField = defineField({
       : { policy },
   toJson: ({ policy: { priority, limits } }) => ({
     ...(priority === 0 ? {} : { priority }),
-    limit: limits.map(({ key, max }) => ({ key, max })),
+    limit: limits.map(({ key, max, perMs }) => ({ key, max, ...(perMs && { per: `${perMs}ms` }) })),
   }),
 });
 
@@ -147,7 +153,7 @@ function checkLimits(fields: Fields, where: string, problems: Problems): readonl
       { allowed: `at most ${LIMITS_PER_MODULE_MAX}` },
     );
   }
-  return found.map(({ key, max }) => ({ key, max }));
+  return found.map(({ span: _span, word: _word, ...limit }) => limit);
 }
 
 interface Found extends Limit {
@@ -199,7 +205,7 @@ function readLimit(map: InputMap, where: string, problems: Problems): Found[] {
     { known: limitKeys, foreign: foreignLimitKeys },
     problems,
   );
-  for (const word of limitKeys)
+  for (const word of ['key', 'max'])
     if (limit.get(word) === undefined)
       problems.add(map.span, `${where}: \`limit\` has no ${quote(word)}`, {
         allowed: '{ key: NAME, max: NUMBER }',
@@ -207,9 +213,10 @@ function readLimit(map: InputMap, where: string, problems: Problems): Found[] {
   const node = limit.get('key');
   const key = node === undefined ? undefined : keyOf(node, 'key', limit);
   const max = limit.integer('max', parallel);
+  const perMs = limit.duration('per', { min: 1, max: DURATION_MS_MAX });
   return node === undefined || key === undefined || max === undefined
     ? []
-    : [{ key, max, span: node.span, word: 'limit' }];
+    : [{ key, max, ...(perMs && { perMs }), span: node.span, word: 'limit' }];
 }
 
 const foreignLimitKeys = {
@@ -217,6 +224,8 @@ const foreignLimitKeys = {
   group: 'use `key`',
   count: 'use `max`',
   value: 'use `max`',
+  duration: 'use `per`',
+  period: 'use `per`',
 };
 
 /**

@@ -21,6 +21,7 @@ for (const [name, job] of Object.entries({
   'an input': { input: '{"user":"é"}' },
   'a delay and debounce': { input: '1', delayMs: HOUR_MS, debounce: 'd' },
   'a time': { delayMs: HOUR_MS, dueAt: 1_900_000_000_000 },
+  'a rate limit': { limits: [{ key: 'crm', max: 5, perMs: 1000 }] },
   'a delay of zero': { delayMs: 0 },
   'unique, a mutex and a limit': {
     unique: 'u',

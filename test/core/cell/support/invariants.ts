@@ -147,7 +147,7 @@ export class Invariants {
       for (const module of run.modules) {
         for (const fence of this.held(state, module)) {
           assert.ok(!state.ending.has(fence), 'a live claim was not told to stop');
-          for (const { key } of limitsOf(module)) hold(key, fence);
+          for (const { key, perMs } of limitsOf(module)) if (perMs === undefined) hold(key, fence);
         }
       }
     }

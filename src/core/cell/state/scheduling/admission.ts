@@ -47,13 +47,13 @@ export function runProblem(state: CellState, run: RunRecord, pending = 0): strin
 }
 
 /** Returns why no node may claim a ready module now, or ''. */
-export function admissionProblem(state: CellState, module: ModuleRecord): string {
+export function admissionProblem(state: CellState, module: ModuleRecord, now = state.now): string {
   if (queueIsPaused(state)) return 'the queue is paused';
   const problem = runProblem(state, module.run);
   if (problem !== '') return problem;
   if (arrivalOf(state, module) !== 'arrived') return 'its files have not been uploaded';
   if (isHeldForOtherSide(state, module)) return 'a diverged cell may run it';
   if (isOverSlotLimit(state, module)) return 'its token has reached its slot limit';
-  const full = fullLimit(state, module);
+  const full = fullLimit(state, module, now);
   return full === undefined ? '' : `limit ${full.key} is full`;
 }

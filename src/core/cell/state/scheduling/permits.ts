@@ -2,7 +2,7 @@
  * Permits for limits. A claim holds one permit for each limit of its module until its execution is
  * known to have ended. An execution that is being stopped (after a cancel, a timeout or a late
  * result) may still use the protected resource. It therefore keeps its permits until its node
- * reports that it has stopped, or the node's session ends.
+ * reports that it has stopped, or the node's session ends. A rate limit has no permits (rates.ts).
  */
 import { assert } from '../../../lib/assert.ts';
 import { childrenOf, specOf } from '../accessors.ts';
@@ -41,23 +41,32 @@ export function holdersOf(state: CellState, key: string): readonly Permit[] {
 /**
  * Whether a limit admits no further claim.
  * @param pending The number of claims that the planner has proposed but that are not applied yet.
+ * @param now The log time of the claim.
  */
-export function limitIsFull(state: CellState, limit: Limit, pending = 0): boolean {
+export function limitIsFull(state: CellState, limit: Limit, pending = 0, now = state.now): boolean {
   const { key } = limit;
   if ((key === REMOTE_KEY || !isOwnKey(key)) && hasExclusiveDivergedCell(state)) return true;
-  return !hasFreePermit(state, limit, pending);
+  if (limit.perMs === undefined) return !hasFreePermit(state, limit, pending);
+  return state.rates.freeAt(limit, pending) > now && !mutant(state.hooks, 'limit-ignored');
 }
 
 /** Whether a limit has a free permit in this cell, ignoring diverged cells. */
-export function hasFreePermit(state: CellState, { key, max }: Limit, pending = 0): boolean {
+export function hasFreePermit(state: CellState, { key, max, perMs }: Limit, pending = 0): boolean {
+  if (perMs !== undefined) return true;
   const taken = (state.permits.get(key)?.size ?? 0) + pending;
   return taken < max || mutant(state.hooks, 'limit-ignored') === true;
 }
 
 /** Returns the first limit of a module that is full, or undefined. */
-export function fullLimit(state: CellState, module: ModuleRecord): Limit | undefined {
+export function fullLimit(
+  state: CellState,
+  module: ModuleRecord,
+  now = state.now,
+): Limit | undefined {
   const limits = limitsOf(module);
-  return limits.length === 0 ? undefined : limits.find((limit) => limitIsFull(state, limit));
+  return limits.length === 0
+    ? undefined
+    : limits.find((limit) => limitIsFull(state, limit, 0, now));
 }
 
 export function addPermit(state: CellState, key: string, seat: Permit): void {
@@ -79,8 +88,21 @@ export function takePermits(
   session: SessionId,
   fence: Fence,
 ): void {
-  for (const { key } of limitsOf(module))
-    addPermit(state, key, { run: module.run.number, module: module.index, fence, session });
+  for (const { key, perMs } of limitsOf(module))
+    if (perMs === undefined)
+      addPermit(state, key, { run: module.run.number, module: module.index, fence, session });
+}
+
+/** Counts a new claim against its module's rate limits. A claim that returns has been counted. */
+export function recordRateStart(state: CellState, module: ModuleRecord, fence: Fence): void {
+  const { limits } = modulePolicy(specOf(module));
+  if (limits.length > 0 && state.rates.record(limits, { at: state.now, fence }))
+    state.sharedRevision = state.appliedIndex;
+}
+
+/** Returns the name under which claims count against a limit. Rates and permits do not mix. */
+export function counterOf({ key, perMs }: Limit): string {
+  return perMs === undefined ? key : ownKey(`rate ${key}`);
 }
 
 /**
@@ -95,7 +117,8 @@ export function releasePermits(
   fence: Fence,
   over: boolean,
 ): void {
-  for (const { key } of limitsOf(module)) removePermit(state, key, fence);
+  for (const { key, perMs } of limitsOf(module))
+    if (perMs === undefined) removePermit(state, key, fence);
   const keys = over ? [] : keptKeys(state, module);
   if (keys.length === 0 || state.ending.size >= ENDING_CLAIMS_MAX) return;
   const seat = { run: module.run.number, module: module.index, fence, session };
@@ -112,7 +135,7 @@ function keptKeys({ hooks }: CellState, module: ModuleRecord): string[] {
   const { group } = module.run;
   const named = mutant(hooks, 'limit-released-early') ? [] : modulePolicy(specOf(module)).limits;
   return [
-    ...named.map(({ key }) => key),
+    ...named.filter(({ perMs }) => perMs === undefined).map(({ key }) => key),
     ...(group === null || mutant(hooks, 'group-released-early') ? [] : [group.key]),
     ...(isAwaitedWhileStopping(module) ? [stoppingKey(module.run, module.template)] : []),
   ];
