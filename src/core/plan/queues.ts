@@ -11,6 +11,7 @@ import type { IndexedHeap, Positioned } from '../lib/collections/indexed-heap.ts
 import { OVERDUE } from './aging.ts';
 import type { RunChange } from './unapplied.ts';
 import type { HeldTimes } from './users/held-times.ts';
+import type { JobGroup, Rounds } from './users/rounds.ts';
 
 export interface Bucket {
   readonly key: string;
@@ -42,6 +43,8 @@ export interface Queue extends Positioned {
   awaitedLimits: readonly Limit[];
   /** The limits that its bucket lacks, which are checked when the queue comes first. */
   uncheckedLimits: readonly Limit[];
+  /** The round of its task in which the queue is due (`users/rounds.ts`). */
+  round: number;
   /** Wall-clock ms at which the queue last got a claim or became non-empty. */
   since: number;
   /**
@@ -89,6 +92,7 @@ export interface PlannedPipeline {
   /** The name of the task's queue, or '' for the other runs. */
   readonly task: string;
   readonly siblings: Map<string, Siblings>;
+  readonly rounds: Rounds;
   /** The sum of `countedShare` of its runs. */
   share: number;
   /** Orders the pipelines by their latest claim, or else by their arrival. */
@@ -163,6 +167,7 @@ export interface PlannedRun {
   readonly record: RunRecord;
   readonly user: PlannedUser;
   readonly pipeline: PlannedPipeline;
+  readonly jobGroup: JobGroup;
   /** The CPU that the run's pipeline has counted for it. */
   countedShare: number;
   lastClaim: LastClaim | undefined;
@@ -222,6 +227,7 @@ export function plannedRun(
     record,
     user,
     pipeline,
+    jobGroup: pipeline.rounds.join(record.spec),
     countedShare: 0,
     lastClaim: undefined,
     change,
@@ -264,9 +270,14 @@ export function queueBefore(a: Queue, b: Queue): boolean {
 /**
  * Orders the queues of one line by their own level, then least CPU held by the run, longest
  * remaining path, oldest run and file order. Among overdue queues, the one that has waited longest
- * comes first.
+ * comes first. If the jobs of a task take turns, CPU and round go before all that.
  */
 export function beforeInLine(a: Queue, b: Queue): boolean {
+  const { pipeline } = a.run;
+  if (pipeline.rounds.areInUse && pipeline === b.run.pipeline && a.priority === b.priority) {
+    if (a.share !== b.share) return a.share < b.share;
+    if (a.round !== b.round) return a.round < b.round;
+  }
   if (a.ownLevel !== b.ownLevel) return a.ownLevel > b.ownLevel;
   if (a.ownLevel === OVERDUE && a.since !== b.since) return a.since < b.since;
   if (a.share !== b.share) return a.share < b.share;

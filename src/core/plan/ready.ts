@@ -128,10 +128,12 @@ export class ReadyModules {
     const user = this.users.join(state, record);
     const change = this.unapplied.changeOf(record.number);
     const pipeline = this.pipelines.join(user, record);
+    const tookTurns = pipeline.rounds.areInUse;
     this.runs.set(
       record.number,
       plannedRun(record, user, pipeline, change, remainingMs, averageMs),
     );
+    if (pipeline.rounds.areInUse !== tookTurns) this.queues.reorder(pipeline, state.now);
   }
 
   /**
@@ -390,6 +392,7 @@ export class ReadyModules {
     queue.since = now;
     if (module === queue.modules.peek()) this.shorten(queue, now);
     else this.queues.place(queue, now);
+    if (queue.modules.size > 0) this.queues.nextRound(queue, now);
     if (this.mayNotClaim(state, run) || this.awaitsReceiver(state, run))
       this.review(state, run, now);
   }

@@ -14,9 +14,11 @@ import { withTools } from '../spec/python-number-types.ts';
 import { countOf, liveRunCount, type CellState, type RunRecord } from '../state/state.ts';
 import { elapsesAt, clockOf, isDelay, waitsOf, type WaitTimes } from '../waits/status.ts';
 import { taskRunOf } from './job-run.ts';
-import { byDueTime, chainLimitOf, type Lane, type StoredJob } from '../state/backlog/lane.ts';
+import { byDueTime, type Lane, type StoredJob } from '../state/backlog/lane.ts';
 import { isFrom } from '../state/backlog/lane.ts';
 import { failureLoadOf } from '../retention/failed-jobs.ts';
+import type { Rates } from '../state/scheduling/rates.ts';
+import { ChainRound, CHAINS_SCANNED_MAX } from './chain-round.ts';
 
 /** A delayed job becomes a run this long before it is due, so that it starts on time. */
 export const PROMOTION_LEAD_MS = 2000;
@@ -54,25 +56,59 @@ export class Window {
   hasDueJobs = false;
   /** Whether one of them waits only for a place, so that a new job must queue behind it. */
   hasQueue = false;
+  /** The runs of each chain. Under a rate limit, only those that have not started count. */
   readonly #chainRuns = new Map<string, number>();
+  readonly #rates: Rates;
+  /** The log time of the count. */
+  readonly #now: number;
 
-  constructor(size: number) {
+  constructor(size: number, { rates }: CellState, now: number) {
     this.size = size;
+    this.#rates = rates;
+    this.#now = now;
   }
 
-  admits(limit: Limit | undefined): boolean {
-    return this.taken < this.size && (limit === undefined || this.needsRunOf(limit));
+  get isFull(): boolean {
+    return this.taken >= this.size;
   }
 
-  needsRunOf(limit: Limit): boolean {
-    return this.#runsWith(limit) < limit.max + CHAIN_SPARE_RUNS;
+  /** @param limits The job's own. The first one names its chain. */
+  admits(limits: readonly Limit[] | undefined): boolean {
+    return (!this.isFull || this.#waitsForPermit(limits?.[0])) && this.needsRunOf(limits);
   }
 
-  /** Counts a run that could start, apart from its limit. */
-  take(limit: Limit | undefined): void {
+  needsRunOf(limits: readonly Limit[] | undefined): boolean {
+    const chain = limits?.[0];
+    if (chain === undefined) return true;
+    if (this.#ratesAdmitAt(limits!) > this.#now + PROMOTION_LEAD_MS) return false;
+    return chain.perMs !== undefined || this.#runsWith(chain) < chain.max + CHAIN_SPARE_RUNS;
+  }
+
+  /** Counts a run that could start, apart from its limits. */
+  take(limits: readonly Limit[] | undefined, hasStarted = false): void {
     this.runs++;
-    if (limit === undefined || this.#runsWith(limit) < limit.max) this.taken++;
-    if (limit !== undefined) this.#chainRuns.set(limit.key, this.#runsWith(limit) + 1);
+    const chain = limits?.[0];
+    if (chain === undefined || (hasStarted && chain.perMs !== undefined)) return void this.taken++;
+    const isInTime = hasStarted || this.#ratesAdmitAt(limits!) <= this.#now;
+    if (isInTime && !this.#waitsForPermit(chain)) this.taken++;
+    this.#chainRuns.set(chain.key, this.#runsWith(chain) + 1);
+  }
+
+  /** Whether a further run of a chain would be a spare one, which takes no place. */
+  #waitsForPermit(chain: Limit | undefined): boolean {
+    return chain !== undefined && chain.perMs === undefined && this.#runsWith(chain) >= chain.max;
+  }
+
+  /** Returns when the rates among a job's limits let it start, behind the other runs of its chain. */
+  #ratesAdmitAt(limits: readonly Limit[]): number {
+    let at = this.#now;
+    for (const limit of limits) {
+      if (limit.perMs === undefined) continue;
+      const ahead = limit === limits[0] ? this.#runsWith(limit) : 0;
+      const first = Math.max(this.#now, this.#rates.freeAt(limit, ahead % limit.max));
+      at = Math.max(at, first + Math.floor(ahead / limit.max) * limit.perMs);
+    }
+    return at;
   }
 
   #runsWith({ key }: Limit): number {
@@ -114,7 +150,7 @@ export function countWindows(
 ): Map<string, Window> {
   const windows = new Map<string, Window>();
   const windowOf = (name: string): Window =>
-    getOrCreate(windows, name, () => new Window(sizes.min));
+    getOrCreate(windows, name, () => new Window(sizes.min, state, now.log));
   for (const [label, numbers] of state.liveByLabel) {
     if (!label.startsWith('trigger ')) continue;
     for (const number of numbers) {
@@ -126,7 +162,7 @@ export function countWindows(
       if (isRetrying) window.retrying++;
       const isHeld = run.paused !== null || yieldProblem(state, run) !== '';
       if (isRetrying || isHeld || isDueLater(run, now)) window.runs++;
-      else window.take(jobLimits?.[0]);
+      else window.take(jobLimits, countOf(run, 'claimed') > 0);
     }
   }
   for (const lane of state.backlog.lanes.values()) {
@@ -137,8 +173,7 @@ export function countWindows(
     window.hasDueJobs = true;
     const first = lane.free.first;
     window.hasQueue ||=
-      (first !== undefined && isDue(first, now)) ||
-      openChains(window, lane, now).next().done !== true;
+      (first !== undefined && isDue(first, now)) || hasOpenChain(window, lane, now);
   }
   const busy = [...windows.values()].filter(({ hasDueJobs }) => hasDueJobs);
   const share = Math.max(1, Math.floor(sizes.total / busy.length));
@@ -151,28 +186,43 @@ export function countWindows(
   return windows;
 }
 
-/** Chooses the jobs to promote, earliest first in each window, and counts them into `windows`. */
+/**
+ * Chooses the jobs to promote, and counts them into `windows`.
+ * @param rounds Whose turn it is in each window. The caller keeps this between calls.
+ */
 export function chooseJobs(
   state: CellState,
   windows: ReadonlyMap<string, Window>,
   now: WaitTimes,
   countMax: number,
+  rounds = new Map<string, ChainRound>(),
 ): RunNumber[] {
+  for (const name of rounds.keys()) if (!windows.get(name)?.hasDueJobs) rounds.delete(name);
   const chosen: RunNumber[] = [];
   let runs = liveRunCount(state);
   let modules = state.liveModules;
+  const busy = [...windows].filter(([, { hasDueJobs }]) => hasDueJobs);
   // The emptiest window comes first, or a busy task could use every command by itself.
-  for (const window of [...windows.values()].sort((a, b) => a.taken - b.taken))
-    for (const job of candidatesOf(window, now)) {
+  for (const [name, window] of busy.sort(([, a], [, b]) => a.taken - b.taken)) {
+    const jobs = new Set<StoredJob>();
+    const choose = (job: StoredJob): boolean => {
       const runsMax = window.runs < window.size ? JOB_BACKLOG_MAX : PARKED_RUNS_MAX;
       const added = taskRunOf(job.lane.template).modules.length + 1;
-      if (runs >= runsMax || modules + added > LIVE_MODULES_MAX || chosen.length >= countMax) break;
-      if (window.admits(chainLimitOf(job))) window.take(chainLimitOf(job));
-      else if (!isOverdue(job, now)) continue;
-      chosen.push(job.number);
+      if (runs >= runsMax || modules + added > LIVE_MODULES_MAX) return false;
+      if (chosen.length + jobs.size >= countMax) return false;
+      jobs.add(job);
       runs++;
       modules += added;
+      return true;
+    };
+    const round = getOrCreate(rounds, name, () => new ChainRound());
+    for (const job of round.jobsFor(window, (one) => isDue(one, now), latestDueAt(now))) {
+      if (!choose(job)) break;
+      window.take(job.extras?.limits);
     }
+    for (const job of overdueJobs(window, now)) if (!jobs.has(job) && !choose(job)) break;
+    for (const { number } of [...jobs].sort(byDueTime)) chosen.push(number);
+  }
   return chosen;
 }
 
@@ -186,36 +236,30 @@ export function nextPromotionAt({ backlog }: CellState, wall: number): number {
   return next - PROMOTION_LEAD_MS;
 }
 
-/** Returns enough of a window's due jobs to fill it, in order. */
-function candidatesOf(window: Window, now: WaitTimes): StoredJob[] {
-  const room = Math.max(0, window.size - window.taken);
-  const found = new Set<StoredJob>();
-  const collect = (jobs: Iterable<StoredJob>, countMax: number, isWanted = isDue): void => {
+/** Yields a window's worth of the jobs of each lane that have missed their `deadline`. */
+function* overdueJobs({ lanes, size }: Window, now: WaitTimes): Generator<StoredJob, void> {
+  for (const lane of lanes) {
     let count = 0;
-    for (const job of jobs) {
-      if (count++ >= countMax || !isWanted(job, now)) return;
-      found.add(job);
-    }
-  };
-  for (const lane of window.lanes) {
-    collect(lane.jobs.from(), window.size, isOverdue);
-    collect(lane.free.from(), room);
-    let chains = 0;
-    for (const { key, max } of openChains(window, lane, now)) {
-      if (chains++ >= room) break;
-      collect(lane.chain(key), Math.min(room, max) + CHAIN_SPARE_RUNS);
+    for (const job of lane.jobs.from()) {
+      if (count++ >= size || !isOverdue(job, now)) break;
+      yield job;
     }
   }
-  return [...found].sort(byDueTime);
 }
 
-/** Yields the limits of the due chains that need another run. It skips at most one for each run. */
-function* openChains(window: Window, lane: Lane, now: WaitTimes): Generator<Limit, void> {
+/** Whether a due chain needs another run, or there are too many blocked ones to know. */
+function hasOpenChain(window: Window, lane: Lane, now: WaitTimes): boolean {
+  let count = 0;
   for (const head of lane.heads.from()) {
-    if (!isDue(head, now)) return;
-    const limit = chainLimitOf(head)!;
-    if (window.needsRunOf(limit)) yield limit;
+    if (!isDue(head, now)) return false;
+    if (window.needsRunOf(head.extras!.limits) || ++count >= CHAINS_SCANNED_MAX) return true;
   }
+  return false;
+}
+
+/** Returns a `dueAt` that no due job exceeds. */
+function latestDueAt({ log, wall }: WaitTimes): number {
+  return Math.max(log, wall + PROMOTION_LEAD_MS);
 }
 
 function isDue({ lane, dueAt }: StoredJob, { wall }: WaitTimes): boolean {

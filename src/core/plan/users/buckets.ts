@@ -14,6 +14,7 @@ import {
   shareOf,
   type Bucket,
   type PipelineQueues,
+  type PlannedPipeline,
   type PlannedRun,
   type Queue,
   type UserQueues,
@@ -95,6 +96,7 @@ export class Buckets {
       line: undefined,
       awaitedLimits: [],
       uncheckedLimits: [],
+      round: run.pipeline.rounds.next(run.jobGroup),
       since: now,
       ownLevel: priority,
       level: priority,
@@ -132,6 +134,24 @@ export class Buckets {
     if (same) return;
     queue.line!.queues.changed(queue);
     this.rankLine(queue.line!, now);
+  }
+
+  /** Moves a queue that has been served, and has more modules, to its group's next round. */
+  nextRound(queue: Queue, now: number): void {
+    const { pipeline, jobGroup } = queue.run;
+    queue.round = pipeline.rounds.next(jobGroup);
+    if (!pipeline.rounds.areInUse || queue.line === undefined) return;
+    queue.line.queues.changed(queue);
+    this.rankLine(queue.line, now);
+  }
+
+  /** Orders the queues of a task again, once its jobs have begun to take turns. */
+  reorder({ siblings }: PlannedPipeline, now: number): void {
+    for (const { lines } of siblings.values())
+      for (const line of lines) {
+        line.queues.allChanged();
+        this.rankLine(line, now);
+      }
   }
 
   /** Updates the position of a line, and with it that of its user. */

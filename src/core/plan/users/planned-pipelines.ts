@@ -14,6 +14,7 @@ import {
   type PlannedUser,
   type Queue,
 } from '../queues.ts';
+import { Rounds } from './rounds.ts';
 
 /** The end of a shorter claim is ignored, because it would move a line's wait by as little. */
 const HELD_MS_MIN = 1000;
@@ -34,6 +35,7 @@ export class PlannedPipelines {
     const pipeline = getOrCreate(user.pipelines, task, () => ({
       task,
       siblings: new Map(),
+      rounds: new Rounds(),
       share: 0,
       turn: this.turns - 0.5,
       runs: 0,
@@ -44,6 +46,7 @@ export class PlannedPipelines {
 
   leave(run: PlannedRun, now: number): void {
     this.count(run, now, 0);
+    run.pipeline.rounds.leave(run.jobGroup);
     if (--run.pipeline.runs === 0) run.user.pipelines.delete(run.pipeline.task);
   }
 
@@ -82,6 +85,7 @@ export class PlannedPipelines {
       limits: [...line.group.bucket.limits, ...queue.uncheckedLimits],
     };
     run.pipeline.turn = ++this.turns;
+    run.pipeline.rounds.served(queue.round);
     this.count(run, now);
     this.changed.add(run.pipeline);
   }

@@ -22,6 +22,7 @@ import type { Duty, Holds } from '../../../runtime/leader/duties/duty.ts';
 import type { Leadership } from '../../../runtime/leader/duties/leadership.ts';
 import { triggerRow } from '../../../core/cell/occasions/rows.ts';
 import { ownRunOf } from '../core/jobs.ts';
+import type { ChainRound } from '../../../core/cell/backlog/chain-round.ts';
 
 /** A promotion of this many jobs takes a few ms to apply. */
 const JOBS_PER_ENTRY = 128;
@@ -42,6 +43,7 @@ export class Promoter implements Duty {
   readonly #sizes: WindowSizes;
   /** The latest count, with the jobs that have been promoted or accepted since. */
   #windows = new Map<string, Window>();
+  readonly #rounds = new Map<string, ChainRound>();
   /** The monotonic time of that count. */
   #countedAt = -Infinity;
   #hasChanged = true;
@@ -78,7 +80,7 @@ export class Promoter implements Duty {
     this.#count(now, times);
     this.#hasChanged = false;
     this.#wakeAt = nextPromotionAt(state, times.wall);
-    const jobs = chooseJobs(state, this.#windows, times, JOBS_PER_ENTRY);
+    const jobs = chooseJobs(state, this.#windows, times, JOBS_PER_ENTRY, this.#rounds);
     if (jobs.length === 0) return;
     this.#isProposing = true;
     this.#leadership.propose({ type: 'promote', jobs }, () => {
@@ -101,11 +103,10 @@ export class Promoter implements Duty {
     const task = this.taskOf(trigger, name);
     if (task === undefined) return freeRuns;
     const key = windowName(trigger, task, userOfCaller(by, name), false);
-    const window = getOrCreate(this.#windows, key, () => new Window(min));
-    const limit = job.limits?.[0];
+    const window = getOrCreate(this.#windows, key, () => new Window(min, state, this.#times().log));
     if (window.hasQueue) return 0;
-    if (!window.admits(limit)) return window.hasDueJobs ? 0 : freeRuns;
-    window.take(limit);
+    if (!window.admits(job.limits)) return window.hasDueJobs ? 0 : freeRuns;
+    window.take(job.limits);
     return window.runs <= window.size ? JOB_BACKLOG_MAX : PARKED_RUNS_MAX;
   }
 

@@ -99,3 +99,49 @@ test('debounce replaces a stored job after log time has jumped ahead', () => {
   cell.start({ delayMs: 60_000, debounce: 'd' });
   assert.equal(cell.state.runs.get(older.run)?.phase, 'cancelled');
 });
+
+/** Runs one job at a time through a window with one place, and returns the keys in that order. */
+function keysInOrder(cell: BacklogCell, count: number, each = (): unknown => undefined): string {
+  return times(count, () => {
+    const [run] = cell.fillWindows(1, 1);
+    const key = cell.state.runs.get(run!)!.spec.jobLimits?.[0]!.key ?? '-';
+    cell.finish(run!);
+    each();
+    return key[0];
+  }).join('');
+}
+
+test('chains and the jobs without one take turns, however many jobs each has', () => {
+  const cell = new BacklogCell();
+  times(9, () => cell.start());
+  for (const key of 'ab') times(9, () => cell.start({ limits: [{ key, max: 100 }] }));
+  cell.start({ limits: [{ key: 'c', max: 1 }] });
+  assert.equal(keysInOrder(cell, 10), 'abc-ab-ab-');
+});
+
+test('a stream of jobs with a key each starves neither a chain nor the other jobs', () => {
+  const cell = new BacklogCell();
+  times(5, () => cell.start());
+  times(5, () => cell.start({ limits: [{ key: 'a', max: 100 }] }));
+  const keys = keysInOrder(cell, 40, () => {
+    cell.now += 1000;
+    cell.start({ limits: [{ key: `x${cell.index}`, max: 1 }] });
+  });
+  assert.equal(keys.replaceAll('x', ''), 'a-a-a-a-a-');
+});
+
+test('jobs that wait for a rate take no place, and stay records until shortly before', () => {
+  const cell = new BacklogCell();
+  const limits = [{ key: 'crm', max: 2, perMs: 60_000 }];
+  const early = cell.start({ limits }).run;
+  const slow = times(9, () => cell.start({ limits }).run);
+  cell.finish(early);
+  cell.finish(slow[0]!);
+  cell.promote(slow[1]!);
+  const other = cell.start().run;
+  assert.deepEqual(cell.fillWindows(1, 1), [other]);
+  cell.finish(other);
+  assert.deepEqual(cell.fillWindows(9), []);
+  cell.now += 60_000 - PROMOTION_LEAD_MS / 2;
+  assert.deepEqual(cell.fillWindows(9), [slow[2]]);
+});

@@ -24,6 +24,7 @@ import { encodeSnapshotValue } from '../../../../src/protocol/snapshot-value-cod
 import type { JobSettings } from '../../../../src/records/automation/job-settings.ts';
 import { module, spec, succeeded, TestCell, type ModuleSketch } from './cells.ts';
 import { chunksOf, copyOf, goOn } from './halves.ts';
+import type { ChainRound } from '../../../../src/core/cell/backlog/chain-round.ts';
 
 export function taskRun(name: string, sketch: ModuleSketch = {}, bundle = 'code'): RunSpec {
   const action = { type: 'bundle', bundle, export: TASK_EXPORT, sourceName: './jobs.ts' } as const;
@@ -44,6 +45,7 @@ interface Start extends JobSettings {
 
 export class BacklogCell extends TestCell {
   session: number;
+  readonly rounds = new Map<string, ChainRound>();
 
   constructor(first = taskRun('mail')) {
     super();
@@ -108,10 +110,16 @@ export class BacklogCell extends TestCell {
   }
 
   /** Promotes what a leader would, and returns it. */
-  fillWindows(size: number): RunNumber[] {
-    const sizes: WindowSizes = { freeRuns: 0, min: size, total: 100 * size };
+  fillWindows(size: number, total = 100 * size): RunNumber[] {
+    const sizes: WindowSizes = { freeRuns: 0, min: size, total };
     const now = { log: this.now, wall: this.now };
-    const jobs = chooseJobs(this.state, countWindows(this.state, now, sizes), now, 1000);
+    const jobs = chooseJobs(
+      this.state,
+      countWindows(this.state, now, sizes),
+      now,
+      1000,
+      this.rounds,
+    );
     this.promote(...jobs);
     return jobs;
   }

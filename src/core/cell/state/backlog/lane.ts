@@ -118,6 +118,11 @@ export class Lane {
     return chain instanceof SortedBlocks ? chain.from() : chain === undefined ? [] : [chain];
   }
 
+  /** Whether a chain has more than one job. */
+  hasSeveral(key: string): boolean {
+    return this.#chains.get(key) instanceof SortedBlocks;
+  }
+
   add(job: StoredJob): void {
     this.jobs.add(job);
     const key = chainLimitOf(job)?.key;
