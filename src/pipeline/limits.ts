@@ -108,5 +108,5 @@ export const MATCH_PATTERN_LENGTH_MAX = 2000;
 export const GROUP_COLUMNS_MAX = 32;
 /** Files that the rows of one group name. @limit pipeline Each takes an environment variable. */
 export const GROUP_FILES_MAX = 1_000;
-/** The `delay` of a job. @limit jobs */
-export const JOB_DELAY_MS_MAX = 24 * 86_400_000;
+/** The input of `trigger`, as text. @limit jobs */
+export const JOB_INPUT_BYTES_MAX = 1024 * 1024;

@@ -20,7 +20,7 @@ export const RETRY_FACTOR_MAX = 100;
 export const RETRY_ENDS_MAX = 64;
 /** Maximum for timeouts, backoffs and declared durations. */
 export const DURATION_MS_MAX = 30 * 24 * 3_600_000;
-/** The longest delay of a job, which is 100 years. */
+/** The `delay` of a job, or the `duration` of a `wait`. @limit jobs This is 100 years. */
 export const DELAY_MS_MAX = 36_525 * 24 * 3_600_000;
 /** Stop signals that reach a node and its modules within this time belong to the same stop. */
 export const SIGNAL_SPREAD_MS = 150;

@@ -24,7 +24,7 @@ import { runReceiver } from './automation/notifications.ts';
 import { buildEvent, pullRequest } from './automation/repository.ts';
 import { runOccasion, runTrigger } from './automation/trigger.ts';
 import { retentionSettings } from './retention.ts';
-import { added, drop } from './spec-field.ts';
+import { added, drop, refuse } from './spec-field.ts';
 
 export const runPolicy = struct({
   /**
@@ -275,6 +275,8 @@ export const runRest = struct({
   isDeliveredPush: added(11, flag, drop('only the reducer sets it')),
   /** The idempotency keys that a repair continues (`core/cell/rules/rerun/continued-keys.ts`). */
   continuedKeys: added(11, continuedKeys, drop('only the reducer sets it')),
+  /** Whether a deployed task's job has its input in a file, which its trigger's code does not name. */
+  hasInputFile: added(11, flag, refuse('An input of more than 32 KiB')),
 });
 
 export type ContinuedKey = Infer<typeof continuedKey>;

@@ -8,7 +8,7 @@ import { runWarnings } from '../pipeline/check/warnings.ts';
 import { compileRun } from '../pipeline/compile/compile.ts';
 import { bundleFiles } from '../pipeline/compile/function-files.ts';
 import type { BlobPlace } from '../pipeline/files/params/param-files.ts';
-import { VALUE_BYTES_MAX } from '../pipeline/limits.ts';
+import { isLargeInput } from '../pipeline/jobs/text-input.ts';
 import { loadPipeline } from '../pipeline/load.ts';
 import type { Params } from '../pipeline/params/spec.ts';
 import { warnProcess } from '../terminal/process-warning.ts';
@@ -48,7 +48,7 @@ export class TaskCompiler {
   /** Compiles a run of a task and all that it needs. */
   async run(task: AnyTask, input: unknown): Promise<RunSpec> {
     const text = encode(input, 'input');
-    if (Buffer.byteLength(text) > VALUE_BYTES_MAX) {
+    if (isLargeInput(text)) {
       const pipeline = pipelineOf(definitionOf(task), 'file');
       const { cid, size } = await this.#place.putBytes(Buffer.from(text));
       return this.#compile(task, pipeline, {

@@ -1,11 +1,9 @@
 /** The names by which the modules of tasks, their bundles and clients exchange data. */
 
-export { TASK_VARIABLE } from '../core/cell/spec/task-modules.ts';
+export { INPUT_FILE, TASK_VARIABLE } from '../core/cell/spec/task-modules.ts';
 
 /** The parameter with the run's input. */
 export const INPUT_PARAM = 'input';
-/** The key in `inputs` of an input that is too large for a text parameter. */
-export const INPUT_FILE = '_SKEIN_INPUT';
 /** The environment variable with the module's `Mode`. */
 export const MODE_VARIABLE = '_SKEIN_TASK_MODE';
 /** The output with a task's result, or with the verdict of its condition. */

@@ -1,7 +1,6 @@
 /** Reads the results of tasks from a run, and writes the input of a trigger. */
-import { sizeText } from '../core/text/size.ts';
 import { SkeinError } from '../errors.ts';
-import { VALUE_BYTES_MAX } from '../pipeline/limits.ts';
+import { checkInputSize } from '../pipeline/jobs/text-input.ts';
 import { INPUT_PARAM, RESULT_OUTPUT } from './names.ts';
 import { decode } from './values/decode.ts';
 import { encode } from './values/encode.ts';
@@ -71,10 +70,6 @@ export function valueOf({
 export function inputParams(input: unknown): Record<string, string> {
   if (input === undefined) return {};
   const text = encode(input, 'input');
-  const bytes = Buffer.byteLength(text);
-  if (bytes <= VALUE_BYTES_MAX) return { [INPUT_PARAM]: text };
-  throw new SkeinError(
-    'REQUEST_TOO_LARGE',
-    `the input is ${sizeText(bytes)}; the limit for a trigger is ${sizeText(VALUE_BYTES_MAX)}. Pass the address of the data instead`,
-  );
+  checkInputSize(text);
+  return { [INPUT_PARAM]: text };
 }

@@ -65,6 +65,15 @@ test('refuses what a task cannot do on a node', async () => {
   for (const [fn, message] of refusals) await assert.rejects(jobsOf(fn), message);
 });
 
+test('a key is any text, and one that a header can carry stays as it is', async () => {
+  const keys: string[] = [];
+  const jobs = new ChildJobs('parent', async ({ key }) => String(keys.push(key)));
+  const given = ['order-7', 'a+1@b.c', 'a_1@b.c', '\ud800', '\ud801', 'x'.repeat(500)];
+  for (const key of given) await jobs.trigger({}, 'mail', 1, { key });
+  assert.deepEqual([keys[0], new Set(keys).size], ['order-7', given.length]);
+  for (const key of keys) assert.match(key, /^[\w.:-]{1,120}$/);
+});
+
 test('a call that is repeated after an error keeps its key', async () => {
   const keys: string[] = [];
   const jobs = new ChildJobs('parent', async ({ key }) => {

@@ -7,7 +7,7 @@ import { Hasher } from '../../core/lib/hash.ts';
 import { formatDuration } from '../../core/text/duration.ts';
 import { optionError } from '../../errors.ts';
 import type { JobSettings } from '../../records/automation/job-settings.ts';
-import { JOB_DELAY_MS_MAX } from '../limits.ts';
+import { DELAY_MS_MAX } from '../../records/limits.ts';
 import { parseDuration } from '../text/units.ts';
 import type { JobFields } from './job-fields.ts';
 
@@ -106,10 +106,10 @@ function delaySettings(spec: RunSpec, delay: string, now: number): JobSettings {
 
 function delayMsOf({ deadlineMs = Infinity }: RunSpec, delay: string, now: number): number {
   const ms = parseDuration(delay) ?? Math.max(0, Date.parse(delay) - now);
-  if (ms > JOB_DELAY_MS_MAX)
+  if (ms > DELAY_MS_MAX)
     throw optionError(
       'delay',
-      `\`delay\` is ${formatDuration(ms)}, but the limit is ${formatDuration(JOB_DELAY_MS_MAX)}; keep later jobs in your database, and start them from a schedule`,
+      `\`delay\` is ${formatDuration(ms)}, but the limit is ${formatDuration(DELAY_MS_MAX)}; check its unit`,
     );
   if (ms >= deadlineMs)
     throw optionError(

@@ -1,5 +1,5 @@
 /** Declares what a `wait` module waits for, and the answers that end such a wait. */
-import { DURATION_MS_MAX, NAME_LENGTH_MAX } from '../limits.ts';
+import { DELAY_MS_MAX, NAME_LENGTH_MAX } from '../limits.ts';
 import { AUDIT_TEXT_LENGTH_MAX } from '../access.ts';
 import {
   choice,
@@ -33,7 +33,7 @@ export const wait = struct({
   /** The name of the event, or '' for the other kinds. */
   event: text(NAME_LENGTH_MAX),
   /** The time to wait, or 0 for the other kinds. */
-  durationMs: whole(0, DURATION_MS_MAX),
+  durationMs: whole(0, DELAY_MS_MAX),
   /** The text that is shown while the module waits, or ''. */
   message: text(WAIT_MESSAGE_LENGTH_MAX),
   /** The only actors who may approve or reject. */

@@ -297,7 +297,7 @@ class NeedsIndex {
         ...(spent && { spent }),
       });
     }
-    if (isSegment(this.#state, cid))
+    if (isSegment(this.#state, cid) || this.#state.backlog.inputFiles.has(cid))
       need = mergeNeeds(need, { live: true, finishedAt: 0, tree: false });
     const ofTrigger = triggerBlobs(this.#state).get(cid);
     if (ofTrigger === undefined) return need;
@@ -324,7 +324,8 @@ class NeedsIndex {
   /** Returns the owner of a blob for which `needOf` has a result. */
   ownerOf(cid: Cid, divergedAt: number): Owner {
     if (isSegment(this.#state, cid)) return withoutRun('history');
-    if (triggerBlobs(this.#state).has(cid)) return withoutRun('trigger');
+    if (triggerBlobs(this.#state).has(cid) || this.#state.backlog.inputFiles.has(cid))
+      return withoutRun('trigger');
     const { runId = '', submittedAt = Infinity } = this.#removed.get(cid) ?? {};
     let owner = { ...withoutRun(submittedAt <= divergedAt ? 'partition' : 'deleted-run'), runId };
     for (const number of this.#byCid.get(cid) ?? []) {

@@ -44,7 +44,7 @@ export function allRoots(state: CellState): Map<Cid, boolean> {
   const ofRuns = Array.from(state.runs.values(), (run) =>
     run.streams ? withoutUnsent(state, run, [...blobRefs(run)]) : blobRefs(run),
   );
-  for (const refs of [triggerBlobs(state).values(), ...ofRuns])
+  for (const refs of [triggerBlobs(state).values(), storedInputs(state), ...ofRuns])
     for (const { cid, tree } of refs) roots.set(cid, tree || roots.get(cid) === true);
   return roots;
 }
@@ -59,7 +59,7 @@ export function expiredRoots(
   ageOf: (finishedAt: number) => number,
 ): Set<Cid> {
   const expired = new Set<Cid>();
-  const needed = new Set(triggerBlobs(state).keys());
+  const needed = new Set([...triggerBlobs(state).keys(), ...state.backlog.inputFiles.keys()]);
   for (const run of state.runs.values()) {
     const isOld = isRunFinal(run.phase) && ageOf(run.finishedAt) > retentionMs;
     for (let index = SUBMITTED; index < run.modules.length; index++)
@@ -73,6 +73,17 @@ export function expiredRoots(
 /** Returns the segments of the history of runs. */
 export function historyBlobs(state: CellState): BlobRoot[] {
   return segmentsOf(state).map(({ cid, size }) => ({
+    cid,
+    tree: false,
+    size,
+    files: 1,
+    holders: [],
+  }));
+}
+
+/** Returns the large inputs of stored jobs. Once a job is a run, its input is a file of that run. */
+export function storedInputs({ backlog }: CellState): BlobRoot[] {
+  return Array.from(backlog.inputFiles, ([cid, { size }]) => ({
     cid,
     tree: false,
     size,

@@ -32,6 +32,7 @@ import { jobFields, jobOptionNames } from '../../pipeline/jobs/job-fields.ts';
 import { localJobs } from '../local/local-jobs.ts';
 import { refuseInTask } from '../node/child-jobs.ts';
 import { triggerBody } from './trigger-body.ts';
+import { isLargeInput } from '../../pipeline/jobs/text-input.ts';
 
 /**
  * An aborted call waits this long for the cancellation, because its program may exit at once. After
@@ -128,7 +129,9 @@ class ClusterClient {
         }),
     };
     const started = await this.#order.send(name, body.debounce, () =>
-      waiter.starting(name, false, () => this.#connection.start(key, send, job)),
+      waiter.starting(name, false, () =>
+        this.#connection.start(key, send, isLargeInput(body.params?.['input']) ? undefined : job),
+      ),
     );
     const { task } = started;
     return this.#runOf(
@@ -204,7 +207,8 @@ class ClusterClient {
     const params = tryOr(() => inputParams(input), undefined);
     const send: Batchable['send'] = async (jobs, call) =>
       (await this.#loadSubmitter()).submitBatch(task, jobs, call);
-    return params && { task, job: { params, ...options }, signal, send };
+    if (params === undefined || isLargeInput(params['input'])) return undefined;
+    return { task, job: { params, ...options }, signal, send };
   }
 
   #loadSubmitter(): Promise<Submitter> {

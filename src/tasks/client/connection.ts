@@ -9,6 +9,7 @@ import { withHint } from './hints.ts';
 import { RunReader } from './run-reader.ts';
 import { RunWaiter } from './run-waiter.ts';
 import { Semaphore } from './semaphore.ts';
+import { requestKeyFor } from './options.ts';
 
 /** Writes that are in progress together share a sync of the log. */
 const WRITES_AT_ONCE_MAX = 32;
@@ -39,7 +40,8 @@ export class Connection {
   }
 
   /** Starts a run under one request key, so that retries and failover start it only once. */
-  async start(given: string | undefined, send: Send, job?: Batchable): Promise<Started> {
+  async start(key: string | undefined, send: Send, job?: Batchable): Promise<Started> {
+    const given = key && requestKeyFor(key);
     const isBusy = this.#starting++ >= UNBATCHED_MAX;
     try {
       if (job === undefined || !isBusy) return await this.#startAlone(given, send, job);

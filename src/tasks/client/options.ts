@@ -1,8 +1,9 @@
 /** Checks the options of the client, whose callers may have no type checker. */
+import { hash } from 'node:crypto';
 import { optionError } from '../../errors.ts';
 import type { SubmitOptions } from './types.ts';
 
-/** A node accepts 128 characters, and a map may append an index. */
+/** A longer key is sent as a digest. A node accepts 128 characters. */
 const KEY_LENGTH_MAX = 120;
 /** Other queues take these for each job. */
 const TASK_OPTIONS: ReadonlySet<string> = new Set(['priority', 'retry']);
@@ -18,15 +19,15 @@ export function checkOptions(method: string, options: object, allowed: readonly 
   if (unknown !== undefined)
     throw optionError(unknown, `${method}() has no option ${unknown}; ${usage}`);
   const { key } = options as SubmitOptions;
-  if (key !== undefined && !isKey(key))
-    throw optionError(
-      'key',
-      `The key is ${JSON.stringify(key)}, but must be a string of 1 to ${KEY_LENGTH_MAX} letters, digits and . _ : -`,
-    );
+  if (key !== undefined && (typeof key !== 'string' || key === ''))
+    throw optionError('key', `The key must be a non-empty string, as in { key: 'order-7' }`);
 }
 
-function isKey(key: unknown): boolean {
-  return typeof key === 'string' && key.length <= KEY_LENGTH_MAX && /^[\w.:-]+$/.test(key);
+/** Returns a caller's key as it is if an HTTP header can carry it, and otherwise its digest. */
+export function requestKeyFor(key: string): string {
+  if (key.length <= KEY_LENGTH_MAX && /^[\w.:-]+$/.test(key)) return key;
+  // JSON keeps lone surrogates apart, which UTF-8 would not.
+  return `sha256:${hash('sha256', JSON.stringify(key))}`;
 }
 
 export function checkText(value: unknown, what: string): asserts value is string {

@@ -18,7 +18,8 @@ export interface ConnectOptions {
 /** The options of every method that starts a run. */
 export interface SubmitOptions {
   /**
-   * Makes a repeated submission return the first run. It has up to 120 letters, digits and `._:-`.
+   * Any text. It makes a repeated submission return the first run. Unless it has up to 120 letters,
+   * digits and `._:-`, the cluster stores its digest.
    */
   readonly key?: string | undefined;
 }

@@ -8,6 +8,7 @@ import { Semaphore } from '../client/semaphore.ts';
 import { triggerBody } from '../client/trigger-body.ts';
 import type { ConnectOptions, JobOptions, Run } from '../client/types.ts';
 import { encode } from '../values/encode.ts';
+import { requestKeyFor } from '../client/options.ts';
 
 /** Starts a job, and returns the ID of its run. `input` is the encoded input. */
 export type SendJob = (job: ChildJob, input: string, options: JobOptions) => Promise<string>;
@@ -61,7 +62,9 @@ export class ChildJobs {
     // Stored keys of calls without `unique` do not cover that option.
     const digest = hash('sha256', JSON.stringify(unique === undefined ? call : [...call, unique]));
     const equal = getOrCreate(this.#equalCalls, digest, () => ({ count: 0, failed: [] }));
-    const key = ownKey ?? equal.failed.pop() ?? childJobKey(digest, equal.count++);
+    const key = ownKey
+      ? requestKeyFor(ownKey)
+      : (equal.failed.pop() ?? childJobKey(digest, equal.count++));
     const request = this.#order.send(trigger, debounce, () =>
       this.#permits.run(() => this.#send({ trigger, key, body }, text, copy)),
     );

@@ -38,10 +38,11 @@ export function specOfJob(job: StoredJob): RunSpec {
   const { template } = job.lane;
   const { name, trigger, version, isTrusted, hasDelay } = template;
   const { input, delayMs, dueAt, occasion, time } = job;
-  const { debounce, unique, limits } = job.extras ?? {};
+  const { debounce, unique, limits, inputFile } = job.extras ?? {};
   const base = taskRunOf(template);
   const given = withJobSettings(base, {
     ...(input !== undefined && { input }),
+    ...(inputFile !== undefined && { inputFile }),
     ...(hasDelay && { delayMs }),
     ...(delayMs > 0 && { dueAt }),
     ...(debounce !== undefined && { debounce }),

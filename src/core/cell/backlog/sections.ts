@@ -191,6 +191,7 @@ export function encodeJob(job: JobFields): EncodedValue[] {
     limits.map(({ key, max, perMs }) => (perMs === undefined ? [key, max] : [key, max, perMs])),
     earlierRuns,
     homes.map(({ cell, number }) => [cell, number]),
+    ...(extras.inputFile ? [extras.inputFile.cid, extras.inputFile.size] : []),
   ];
 }
 
@@ -221,6 +222,7 @@ function readExtras(reader: EncodedReader): JobExtras {
     ...(limits.length > 0 && { limits }),
     ...(earlierRuns.length > 0 && { earlierRuns }),
     ...(homes.length > 0 && { homes }),
+    ...(reader.remaining > 0 && { inputFile: { cid: reader.text(), size: reader.count() } }),
   };
 }
 

@@ -68,6 +68,7 @@ export const unhashedRunFields: readonly (keyof RunRest)[] = [
   'debounce',
   'unique',
   'jobLimits',
+  'hasInputFile',
   'repairs',
   'continuedKeys',
   'isFailedJob',

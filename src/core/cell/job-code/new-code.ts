@@ -10,6 +10,7 @@ import { isNameTool, isProgramTool } from '../spec/builtin-tools.ts';
 import { filesOf } from '../spec/files/files.ts';
 import { declaredParams, isSourceParam } from '../spec/files/source.ts';
 import type { Json, ModuleSpec, RunSpec } from '../spec/types.ts';
+import { inFormOf } from '../spec/input-file.ts';
 
 /** The fields of a module that belong to its code. All others stay the job's. */
 const MODULE_CODE = [
@@ -43,9 +44,10 @@ const waitingRuns = new WeakMap<TriggerValue, RunSpec>();
 export function servingRun(job: RunSpec, value: TriggerValue): RunSpec | undefined {
   const { waiting } = value;
   if (waiting === undefined || (job.occasion?.code?.edit ?? 0) >= waiting.edit) return undefined;
-  const code = getOrCreate(waitingRuns, value, () =>
+  const stored = getOrCreate(waitingRuns, value, () =>
     decodeStoredRun((waiting.replaced ?? value).spec)!,
   );
+  const code = inFormOf(job, stored);
   if (shapeOf(job) !== shapeOf(code) || needsOtherPlatform(job, code)) return undefined;
   return addsEffect(job, code) ? undefined : code;
 }

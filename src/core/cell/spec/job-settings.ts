@@ -5,13 +5,16 @@ import { anyRequires } from './matching.ts';
 import { modulePolicy } from './policy.ts';
 import { submittedTaskOf } from './submitted-task.ts';
 import type { Limit, ModuleSpec, RunSpec } from './types.ts';
+import { DURATION_MS_MAX } from '../../../records/limits.ts';
+import { withInputFile } from './input-file.ts';
 
 /** No task has a space in its name. */
 const DELAY_MODULE = 'job delay';
 const ONLY_INPUT = ['input'];
 
-/** @param spec The run of a task. */
-export function withJobSettings(spec: RunSpec, settings: JobSettings): RunSpec {
+/** @param base The run of a task. */
+export function withJobSettings(base: RunSpec, settings: JobSettings): RunSpec {
+  const spec = settings.inputFile === undefined ? base : withInputFile(base, settings.inputFile);
   const { input, delayMs, dueAt, debounce, unique, limits = [] } = settings;
   const modules = limits.length === 0 ? spec.modules : limited(spec, limits);
   return {
@@ -30,8 +33,9 @@ function limited(spec: RunSpec, limits: readonly Limit[]): ModuleSpec[] {
 }
 
 /** Whether the previous release would not run a job with these settings correctly. */
-export function needsCurrentLevel({ limits = [] }: JobSettings): boolean {
-  return limits.some(({ perMs }) => perMs !== undefined);
+export function needsCurrentLevel({ delayMs = 0, inputFile, limits = [] }: JobSettings): boolean {
+  const hasRate = limits.some(({ perMs }) => perMs !== undefined);
+  return hasRate || delayMs > DURATION_MS_MAX || inputFile !== undefined;
 }
 
 /** A job can tighten a limit of its task, but not loosen it. */
@@ -66,7 +70,7 @@ function delayed(modules: readonly ModuleSpec[], durationMs: number, dueAt?: num
     timeoutMs: 0,
     retry: { attempts: 1, backoffMs: 0, factor: 1, jitter: false, capMs: 0 },
     effectful: false,
-    durationMs,
+    durationMs: Math.min(durationMs, DURATION_MS_MAX),
     wait,
   };
   return [

@@ -10,6 +10,9 @@ export const TASK_VARIABLE = '_SKEIN_TASK';
 /** The environment variable with the names of errors in a task's `retry.never`, joined by commas. */
 export const FINAL_ERRORS_VARIABLE = '_SKEIN_FINAL_ERRORS';
 
+/** The key in `inputs` of an input that is too large for a text parameter. */
+export const INPUT_FILE = '_SKEIN_INPUT';
+
 /** The output value in which a task that has thrown `RetryLater` reports its delay, in ms. */
 export const POSTPONED_OUTPUT = 'skein-postponed';
 

@@ -3,7 +3,8 @@
  * refuses the run instead of dropping the feature. Two specs that differ in such a feature therefore
  * count as different requests.
  *
- * Each feature is a field that is declared with `refuse(…)` (`records/spec-field.ts`).
+ * A feature is a field that is declared with `refuse(…)` (`records/spec-field.ts`), or a value beyond
+ * an earlier limit.
  */
 import { SkeinError } from '../../../errors.ts';
 import { moduleTemplate } from '../../../records/module.ts';
@@ -11,6 +12,7 @@ import { runRest } from '../../../records/run.ts';
 import { declaredRefusals } from './declared-refusals.ts';
 import { jsonText } from '../../lib/json-text.ts';
 import type { ModuleSpec, RunSpec } from './types.ts';
+import { DURATION_MS_MAX } from '../../../records/limits.ts';
 
 interface VersionedFeature {
   /** The first level that supports the feature. */
@@ -27,6 +29,11 @@ const features: readonly VersionedFeature[] = [
     ...refusal,
     usage: ofModules(refusal.usage),
   })),
+  {
+    since: 11,
+    name: 'A delay or wait of more than 30 days',
+    usage: ofModules(({ wait }) => ((wait?.durationMs ?? 0) > DURATION_MS_MAX ? true : undefined)),
+  },
 ];
 
 /**

@@ -22,6 +22,7 @@ import { fenceAt } from '../../../core/cell/state/lineage/lineage.ts';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
 import { supports } from '../../../core/cell/spec/level.ts';
+import { inFormOf } from '../../../core/cell/spec/input-file.ts';
 
 /** Returns why a version cannot be added with `--waiting`, if there is a reason. */
 export function waitingProblem(
@@ -73,7 +74,7 @@ export function countOlderJobs(state: CellState, row: Row): OlderJobs {
   const value = triggerValueOf(row.versions[0]);
   const stored = storedRunOf(row);
   if (submittedTaskOf(stored) === undefined) return counts;
-  const current = codeTextOf(stored);
+  const currentText = codeTextOf(stored);
   // The jobs of one version have the same settings, so they can all take the new code or none can.
   const nextCodes = new Map<string, string>();
   const nextCodeOf = ({ spec }: RunRecord, own: string): string =>
@@ -88,6 +89,7 @@ export function countOlderJobs(state: CellState, row: Row): OlderJobs {
     );
   const count = (run: RunRecord, jobs: number): void => {
     const own = codeTextOf(run.spec);
+    const current = run.spec.hasInputFile ? codeTextOf(inFormOf(run.spec, stored)) : currentText;
     if ((hasTriggerCode(run) ? nextCodeOf(run, own) : own) !== current) counts.kept += jobs;
     else if (own !== current) {
       counts.updated += jobs;

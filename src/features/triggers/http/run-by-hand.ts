@@ -17,6 +17,10 @@ import type { SecretReader } from '../../../runtime/secrets/trigger-secrets.ts';
 import type { Changes } from '../io/recompile.ts';
 import type { Caller } from '../../../http/auth/roles.ts';
 import type { RunId } from '../../../core/lib/ids.ts';
+import { JOB_INPUT_BYTES_MAX } from '../../../pipeline/limits.ts';
+
+/** JSON can make an input three times as long, if it escapes all that is not ASCII. */
+export const RUN_BODY_BYTES_MAX = 4 * JOB_INPUT_BYTES_MAX;
 
 export const runBodySchema = z
   .strictObject({

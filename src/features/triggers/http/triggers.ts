@@ -38,8 +38,8 @@ import {
   startJobs,
 } from '../../../http/submissions/job-batch.ts';
 import { operation } from '../../../http/server/operation.ts';
-import { runBodySchema, runByHand } from './run-by-hand.ts';
 import { jobStarterOf } from './job-starter.ts';
+import { RUN_BODY_BYTES_MAX, runBodySchema, runByHand } from './run-by-hand.ts';
 
 const ONLY_BY_HAND: TriggerSettings = { schedule: [], overlap: 'default', catchUpMs: 0 };
 
@@ -221,6 +221,7 @@ export const triggerOperations = [
     // The log command that creates the run also adds its audit entry.
     isAudited: false,
     body: runBodySchema,
+    bodyBytesMax: RUN_BODY_BYTES_MAX,
     answer: acceptedSchema,
     status: 202,
     handle: async ({ api, blobs, secretOf }, { params, body, request, write, reply }) => {

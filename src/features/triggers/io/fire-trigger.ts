@@ -6,12 +6,14 @@ import type { FireAnswer, FireRequest, TriggerApi } from '../../../runtime/api.t
 import type { SecretReader } from '../../../runtime/secrets/trigger-secrets.ts';
 import type { NodeBlobs } from '../../../io/blobs/node-blobs.ts';
 import { recompile, type Changes } from './recompile.ts';
-import { withTaskInput } from './task-input.ts';
+import { storeLargeInput, withTaskInput } from './task-input.ts';
 import type { TriggerToStart } from '../../../runtime/api/triggers.ts';
 import { jobSettingsOf, withJobOptions } from '../../../pipeline/jobs/with-job-options.ts';
 import type { JobFields } from '../../../pipeline/jobs/job-fields.ts';
 import { submittedTaskOf } from '../../../core/cell/spec/submitted-task.ts';
 import { isCheckedEachRun } from '../core/outline.ts';
+import { withInputFile } from '../../../core/cell/spec/input-file.ts';
+import { isLargeInput, TEXT_INPUT } from '../../../pipeline/jobs/text-input.ts';
 
 /** How often an occasion is compiled again because the trigger was updated meanwhile. */
 const RETRIES_MAX = 2;
@@ -76,12 +78,18 @@ export async function fireTrigger(
       credentials:
         secret === undefined ? undefined : await secretOf?.(secret, { name, id, version }),
     });
-    const plain = isChanged ? withTaskInput(trigger, changes.params) : spec;
-    const compiled = plain ?? (await recompile(trigger, { ...changes, fetch }, blobs));
+    const given = changes.params?.['input'] as string;
+    const inputFile = isLargeInput(given) ? await storeLargeInput(spec, given, blobs) : undefined;
+    const small = inputFile
+      ? { params: { ...changes.params, input: TEXT_INPUT.default }, plainParams: undefined }
+      : changes;
+    const plain = isChanged ? withTaskInput(trigger, small.params) : spec;
+    const bare = plain ?? (await recompile(trigger, { ...small, fetch }, blobs));
+    const compiled = inputFile ? withInputFile(bare, inputFile) : bare;
     const start = { name, now: Date.now() };
     const run = withJobOptions(compiled, options, start);
     const isJob = request.occasion.kind === 'manual' && !job && plain && submittedTaskOf(spec);
-    const input = isChanged && { input: changes.params?.['input'] as string };
+    const input = inputFile ? { inputFile } : isChanged && { input: given };
     const answer = await triggers.fire({
       ...request,
       trigger: { name, id },

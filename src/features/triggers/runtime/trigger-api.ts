@@ -178,7 +178,9 @@ export class RuntimeTriggerApi implements TriggerApi {
     const spec = job === undefined ? request.spec : undefined;
     if (occasion.kind !== 'manual') this.#refuseInRehearsal();
     const encoded = spec === undefined ? '' : encodeRun(spec, FIRED_SPEC_LENGTH_MAX);
-    if (spec !== undefined) await this.#gather(spec);
+    // A large input gets its second copy before the job is accepted.
+    const withFiles = job?.inputFile === undefined ? spec : request.spec;
+    if (withFiles !== undefined) await this.#gather(withFiles);
     const fire: Extract<ClientRequest, { type: 'fire' }> = {
       type: 'fire',
       name: trigger.name,

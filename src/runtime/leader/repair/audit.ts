@@ -20,7 +20,7 @@ import { isWithinRetention, retentionMsOf } from '../../blobs/quota.ts';
 import { rankedNodes } from '../../blobs/ranked-nodes.ts';
 import { countedRoots, lastsWithRun, type CountedRoot } from '../../blobs/retained.ts';
 import { SUBMITTED } from '../../../core/cell/state/files/blob-refs.ts';
-import { historyBlobs, TRIGGERS, triggerBlobs } from '../../blobs/roots.ts';
+import { historyBlobs, storedInputs, TRIGGERS, triggerBlobs } from '../../blobs/roots.ts';
 import { isRoaming } from '../../cluster/roaming.ts';
 import type { NodeContext } from '../../context.ts';
 import { all, wait, type Flow } from '../../flow.ts';
@@ -111,10 +111,11 @@ export class Audit {
     this.#completed = this.#number;
   }
 
-  /** Checks the blobs of all triggers and of the history in batches, with a pause after each. */
+  /** Checks the blobs of all triggers, stored jobs and the history in batches, with a pause after each. */
   *triggers(): Flow {
     const blobs = [
       ...triggerBlobs(this.#init.state()).values(),
+      ...storedInputs(this.#init.state()),
       ...historyBlobs(this.#init.state()),
     ];
     for (let from = 0; from < blobs.length; from += INVENTORY_BLOBS_MAX) {

@@ -13,8 +13,14 @@ import {
 import { BacklogCell, taskRun } from '../support/backlog-cell.ts';
 import { hooks } from '../support/cells.ts';
 import { copyOf, isWhole } from '../support/halves.ts';
+import { DELAY_MS_MAX } from '../../../../src/records/limits.ts';
+import { allRoots } from '../../../../src/runtime/blobs/roots.ts';
+import { needsCurrentLevel, withJobSettings } from '../../../../src/core/cell/spec/job-settings.ts';
+import { unknownAt } from '../../../../src/core/cell/spec/versioned-fields.ts';
+import { cid } from '../support/files-cells.ts';
 
 const HOUR_MS = 3_600_000;
+const inputFile = { cid, size: 100_000 };
 
 for (const [name, job] of Object.entries({
   'no input': {},
@@ -22,6 +28,8 @@ for (const [name, job] of Object.entries({
   'a delay and debounce': { input: '1', delayMs: HOUR_MS, debounce: 'd' },
   'a time': { delayMs: HOUR_MS, dueAt: 1_900_000_000_000 },
   'a rate limit': { limits: [{ key: 'crm', max: 5, perMs: 1000 }] },
+  'a large input': { inputFile },
+  'a delay of 100 years': { delayMs: DELAY_MS_MAX },
   'a delay of zero': { delayMs: 0 },
   'unique, a mutex and a limit': {
     unique: 'u',
@@ -175,4 +183,32 @@ test('a salvage keeps the pages that are intact', () => {
     fromPieces(sections.header, body.toSpliced(firstPage + 1, 1), hooks).backlog.size,
     1100 - 512,
   );
+});
+
+test('a large input is retained while any stored job has it, and reaches new code', () => {
+  const cell = new BacklogCell();
+  const { run } = cell.start({ inputFile });
+  cell.deploy(taskRun('reset'));
+  cell.start({ task: 'reset', inputFile });
+  cell.cancelWaiting('reset');
+  assert.ok(allRoots(copyOf(cell).state).has(inputFile.cid));
+  cell.deploy(taskRun('mail', {}, 'second'), '--waiting');
+  cell.promote(run);
+  assert.equal(cell.state.backlog.inputFiles.size, 0);
+  assert.notEqual(cell.claim(run, 0, cell.session), 0);
+  const { bundles, modules } = cell.state.runs.get(run)!.spec;
+  assert.deepEqual([Object.keys(bundles), modules[0]!.files!.inputs.length], [['second'], 1]);
+  assert.ok(allRoots(cell.state).has(inputFile.cid));
+});
+
+test('the previous release gets no job that it cannot run, as settings or as a run', () => {
+  for (const [job, isNew] of [
+    [{ delayMs: 30 * 24 * HOUR_MS, limits: [{ key: 'a', max: 1 }] }, false],
+    [{ delayMs: 30 * 24 * HOUR_MS + 1 }, true],
+    [{ limits: [{ key: 'a', max: 1, perMs: 1 }] }, true],
+    [{ inputFile }, true],
+  ] as const) {
+    assert.equal(needsCurrentLevel(job), isNew);
+    assert.equal(unknownAt(10, withJobSettings(taskRun('mail'), job)) !== undefined, isNew);
+  }
 });

@@ -149,13 +149,14 @@ export function storeJob(
 }
 
 function extrasOf(
-  { debounce, unique, limits = [] }: JobSettings,
+  { debounce, unique, limits = [], inputFile }: JobSettings,
   earlierRuns: readonly string[],
 ): JobExtras | undefined {
   const extras = {
     ...(debounce !== undefined && { debounce }),
     ...(unique !== undefined && { unique }),
     ...(limits.length > 0 && { limits }),
+    ...(inputFile !== undefined && { inputFile }),
     ...(earlierRuns.length > 0 && { earlierRuns }),
   };
   return Object.keys(extras).length === 0 ? undefined : extras;

@@ -2,7 +2,7 @@
 import { getOrCreate } from '../../../lib/collections/get-or-create.ts';
 import { MultiIndex } from '../../../lib/collections/multi-index.ts';
 import { SortedBlocks } from '../../../lib/collections/sorted-blocks.ts';
-import type { CellId, LogIndex, RunNumber } from '../../../lib/ids.ts';
+import type { CellId, Cid, LogIndex, RunNumber } from '../../../lib/ids.ts';
 import { utf8Length } from '../../../lib/json-text.ts';
 import type { Origin } from '../lineage/lineage-state.ts';
 import { occasionKey } from '../../spec/occasion-key.ts';
@@ -35,6 +35,8 @@ export class Backlog {
   bytes = 0;
   /** Derived: the jobs that have `homes`, by each of them. */
   readonly byOrigin = new Map<CellId, Map<RunNumber, StoredJob>>();
+  /** Derived: the blobs with large inputs, each with the number of jobs that have it. */
+  readonly inputFiles = new Map<Cid, { readonly size: number; jobs: number }>();
   readonly #lanesByName = new Map<string, Lane>();
   readonly #lanesByTrigger = new Map<string, Set<Lane>>();
   readonly #byKey = new MultiIndex<number, StoredJob>();
@@ -148,6 +150,7 @@ export class Backlog {
     if (debounce !== undefined) this.#byDigest.debounce.add(debounce, job);
     if (unique !== undefined) this.#byDigest.unique.add(unique, job);
     this.#indexHomes(job);
+    this.#countInputFile(job, 1);
   }
 
   delete(job: StoredJob, index: LogIndex): void {
@@ -165,6 +168,15 @@ export class Backlog {
     if (debounce !== undefined) this.#byDigest.debounce.delete(debounce, job);
     if (unique !== undefined) this.#byDigest.unique.delete(unique, job);
     this.#unindexHomes(job);
+    this.#countInputFile(job, -1);
+  }
+
+  #countInputFile({ extras }: StoredJob, by: 1 | -1): void {
+    if (extras?.inputFile === undefined) return;
+    const [cid, size] = [extras.inputFile.cid as Cid, extras.inputFile.size];
+    const file = getOrCreate(this.inputFiles, cid, () => ({ size, jobs: 0 }));
+    file.jobs += by;
+    if (file.jobs === 0) this.inputFiles.delete(cid);
   }
 
   /** Removes a lane that has no jobs. */

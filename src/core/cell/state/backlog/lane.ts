@@ -5,6 +5,7 @@ import { utf8Length } from '../../../lib/json-text.ts';
 import type { Limit } from '../../spec/types.ts';
 import type { Origin } from '../lineage/lineage-state.ts';
 import type { Version } from '../../tables/table.ts';
+import type { InputFile } from '../../../../records/automation/job-settings.ts';
 
 /** What the jobs of a lane have in common. */
 export interface Template {
@@ -36,6 +37,7 @@ export interface JobExtras {
   readonly unique?: string;
   /** The job's `mutex` and `limit`, in that order. */
   readonly limits?: readonly Limit[];
+  readonly inputFile?: InputFile;
   readonly earlierRuns?: readonly string[];
   /** Set like `Lineage.origins`, if the job was imported or may have another ID elsewhere. */
   readonly homes?: readonly Origin[];
@@ -77,7 +79,7 @@ export function chainLimitOf({ extras }: StoredJob): Limit | undefined {
 
 /** Returns the bytes of a job that its caller has chosen. They count against `BACKLOG_BYTES_MAX`. */
 export function jobBytes(job: Pick<StoredJob, 'occasion' | 'input' | 'extras'>): number {
-  let bytes = utf8Length(job.occasion) + utf8Length(job.input ?? '');
+  let bytes = utf8Length(job.occasion) + utf8Length(job.input ?? job.extras?.inputFile?.cid ?? '');
   for (const { key } of job.extras?.limits ?? []) bytes += utf8Length(key);
   return bytes;
 }

@@ -8,7 +8,6 @@ import {
 import { evaluateEnv } from '../../../expressions/expressions.ts';
 import { renamedTemplate } from '../../../expressions/renaming.ts';
 import { hasExpression, parseTemplate, templateReferences } from '../../../expressions/syntax.ts';
-import { TIMEOUT_MS_MAX } from '../../../limits.ts';
 import { templateWithWrittenNumbers } from '../../../params/number-params.ts';
 import { readsAny } from '../../../params/placeholders.ts';
 import { Fields } from '../../../text/map-reader.ts';
@@ -16,6 +15,7 @@ import { quote, type Problems, type Span } from '../../../text/problems.ts';
 import { checkTemplate } from '../../references.ts';
 import * as types from '../../value-types.ts';
 import { defineField, dependencyKeys, type CompileContext } from '../field.ts';
+import { DELAY_MS_MAX } from '../../../../records/limits.ts';
 
 export interface Waiting {
   /** What the module waits for. The message may contain expressions over parameters. */
@@ -133,7 +133,7 @@ function readWait(fields: Fields, problems: Problems): Wait {
       allowed: `at most ${WAIT_MESSAGE_LENGTH_MAX} characters`,
     });
   const event = map.text('event');
-  const durationMs = map.duration('duration', { min: 0, max: TIMEOUT_MS_MAX });
+  const durationMs = map.duration('duration', { min: 0, max: DELAY_MS_MAX });
   if (event !== undefined && durationMs !== undefined)
     problems.add(map.keySpan('duration'), `${map.where} has both \`event\` and \`duration\``, {
       hint: 'to limit the wait for an event, set `timeout` on the module',

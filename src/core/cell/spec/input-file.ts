@@ -1,0 +1,32 @@
+/** Gives a deployed task an input that is too large for a parameter, as `submit` compiles one. */
+import type { InputFile } from '../../../records/automation/job-settings.ts';
+import type { Cid } from '../../lib/ids.ts';
+import { filesOf } from './files/files.ts';
+import { INPUT_FILE, isTaskModule } from './task-modules.ts';
+import type { ModuleSpec, RunSpec } from './types.ts';
+
+/** @param spec The run of a task whose input is a text parameter. */
+export function withInputFile(spec: RunSpec, { cid, size }: InputFile): RunSpec {
+  const input = { kind: 'file', cid: cid as Cid, size, name: 'input.txt', count: 1 } as const;
+  return {
+    ...spec,
+    params: { ...spec.params, input },
+    given: ['input'],
+    modules: spec.modules.map(readingFile),
+    hasInputFile: true,
+  };
+}
+
+/** Returns a version of a trigger in the form that this job would have with it. */
+export function inFormOf(job: RunSpec, code: RunSpec): RunSpec {
+  return job.hasInputFile === true ? { ...code, modules: code.modules.map(readingFile) } : code;
+}
+
+function readingFile(module: ModuleSpec): ModuleSpec {
+  if (!isTaskModule(module)) return module;
+  // A strict cache has a text input in this variable.
+  const { [INPUT_FILE]: _text, ...env } = module.env;
+  const files = filesOf(module);
+  const inputs = [{ variable: INPUT_FILE, param: 'input' }, ...files.inputs];
+  return { ...module, env, files: { ...files, inputs } };
+}
