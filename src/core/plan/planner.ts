@@ -507,6 +507,11 @@ export class Planner {
         );
   }
 
+  /** The time at which a rate limit next admits a waiting module, or Infinity. */
+  get nextRateAt(): number {
+    return this.ready.nextRateAt();
+  }
+
   /**
    * Exposes placement decisions for `explain`: where a ready module would go now, or why a running
    * module was placed where it is.

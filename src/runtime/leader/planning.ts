@@ -57,6 +57,7 @@ export class Planning {
    * example because a retry is due.
    */
   #wakeAt = Infinity;
+  #rateTimer: { readonly at: number; readonly timer: { cancel(): void } } | undefined;
   #stopped = false;
 
   constructor(init: PlanningInit) {
@@ -85,6 +86,7 @@ export class Planning {
 
   stop(): void {
     this.#stopped = true;
+    this.#rateTimer?.timer.cancel();
   }
 
   get #state(): CellState {
@@ -204,6 +206,21 @@ export class Planning {
     }
     this.#init.dispatch(this.#planner, now);
     this.#wakeAt = this.#planner.nextWakeAt(now);
+    this.#awaitRate(now);
+  }
+
+  /** Plans as soon as a rate admits a module. Waiting for a tick would lengthen every period. */
+  #awaitRate(now: number): void {
+    const at = this.#planner.nextRateAt;
+    if (at === (this.#rateTimer?.at ?? Infinity)) return;
+    this.#rateTimer?.timer.cancel();
+    this.#rateTimer = undefined;
+    if (at === Infinity) return;
+    const timer = this.#init.context.after(Math.max(1, at - now), () => {
+      this.#rateTimer = undefined;
+      this.planSoon();
+    });
+    this.#rateTimer = { at, timer };
   }
 
   /** Returns the plannable sessions without the failing nodes, for the simulator's checkers. */
