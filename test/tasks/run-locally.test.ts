@@ -96,5 +96,8 @@ test('refuses mistakes in definitions', async () => {
   await assert.rejects(runLocally(task('b', misspelt)), /`retries` is not an option/);
   await assert.rejects(runLocally(task('c', { fn, priority: 99 })), /priority/);
   await assert.rejects(runLocally(task('d', { fn, needs: { build } })), /`source` differs/);
-  await assert.rejects(runLocally(task('e', { fn, secrets: 'UNSET_KEY' })), /gets UNSET_KEY/);
+  const unset = { secrets: 'UNSET_KEY', env: { UNSET_RUN: '${{ run.id }}' } };
+  assert.deepEqual(await runLocally(task('e', { ...unset, fn: (_, { env }) => env })), {});
+  const reads = task('reads', { ...unset, fn: () => new URL(process.env['UNSET_KEY']!) });
+  await assert.rejects(runLocally(reads), /Invalid URL\n.*gets UNSET_RUN, UNSET_KEY/);
 });

@@ -52,8 +52,7 @@ export async function compileRegistration(
   const stored = withDefinitionText(pipeline);
   const ignored = ignoredEventWarning(on);
   if (ignored !== undefined) options.onDoubt?.(ignored);
-  // A schedule supplies no parameters, so it needs every value.
-  const supplied = on === undefined || on.schedule.length > 0 ? [] : suppliedParams(on);
+  const supplied = suppliedLater(stored);
   const isRemote = pipeline.remote !== undefined;
   // With a remote `source`, the defaults that read `git` come from the checkout of each run.
   const filled = isRemote
@@ -65,7 +64,7 @@ export async function compileRegistration(
       (isRemote && params[name]!.computed !== undefined) ||
       filled.pipeline.params[name]!.whyRequired?.isIndirect === true,
   );
-  const isRecompiled = isRemote || (on !== undefined && recompiles(on));
+  const isRecompiled = isRemote || (on === undefined && standIns.length > 0 && supplied.length > 0) || (on !== undefined && recompiles(on));
   if (isRecompiled && (stored.origin.text === '' || pipeline.settle !== undefined))
     throw notRecompilable(pipeline);
   // Report the missing parameters that nothing supplies.
@@ -111,6 +110,13 @@ export async function compileRegistration(
     ...(sourceSecret && { sourceSecret }),
     given: givenNames(given, options.beside?.defaultFiles),
   };
+}
+
+/** Returns the parameters that need no value yet, because whatever starts a run can supply them. */
+function suppliedLater({ on, params, origin, settle }: Pipeline): readonly string[] {
+  // A schedule supplies no parameters, so it needs every value.
+  if (on !== undefined) return on.schedule.length > 0 ? [] : suppliedParams(on);
+  return origin.text === '' || settle !== undefined ? [] : Object.keys(params);
 }
 
 /** Moves the pipeline's text to a blob if the run is too large for a trigger with it. */

@@ -89,7 +89,7 @@ export interface TaskClient {
     params?: Readonly<Record<string, unknown>>,
     options?: SubmitOptions,
   ): Promise<Run<PipelineResult>>;
-  /** Starts a task that `skein trigger add` has registered. `T` is the type of that task. */
+  /** Starts a task that `skein trigger add` has registered. `T` is the type of that task. For a registered pipeline, the input is an object of its parameters. */
   trigger<T extends Task<never, unknown> = Task<unknown, unknown>>(
     name: string,
     ...rest: InputAnd<InputOf<T>, JobOptions>

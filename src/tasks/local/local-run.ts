@@ -198,10 +198,11 @@ class LocalRun {
     const hasFiles = hasSource || module.files.inputs.length + module.files.outputs.length > 0;
     // The default timeout would only disturb debuggers and fake timers.
     const limit = new TimeLimit(task.module.timeout === undefined ? 0 : module.timeoutMs);
+    const { env, unset } = this.#envOf(call);
     const context: ModuleContext = {
       params: { [INPUT_PARAM]: this.#input },
       needs: this.#ended,
-      env: this.#envOf(call),
+      env,
       inputs: isCondition ? {} : await this.#placeInputs(task),
       workDir: hasFiles ? directory : '',
       checkpointDir,
@@ -236,7 +237,7 @@ class LocalRun {
       isFinal = false;
       return { outputs, artifacts: isCondition ? new Map() : await findArtifacts(task, directory) };
     } catch (thrown) {
-      const error = new TaskError(`${name} failed: ${errorMessage(thrown)}`, {
+      const error = new TaskError(`${name} failed: ${errorMessage(thrown)}${unsetNote(unset)}`, {
         runId: this.#id,
         task: task.name,
         module: name,
@@ -248,18 +249,18 @@ class LocalRun {
     }
   }
 
-  #envOf({ task, module }: Call): Record<string, string> {
+  /** A variable that only a cluster could set may stay unset, because a test may mock its reader. */
+  #envOf({ task, module }: Call): { env: Record<string, string>; unset: string[] } {
+    const unset: string[] = [];
     const { [INPUT_FILE]: _input, ...env } = { ...this.#pipeline.env, ...module.env };
     const computed = Object.keys(env).filter((name) => env[name]!.includes('${{'));
     for (const name of [computed, task.module.secrets ?? []].flat()) {
       const value = process.env[name];
-      if (value === undefined)
-        throw new Error(
-          `task "${task.name}" gets ${name} from the cluster; for runLocally, set that environment variable`,
-        );
-      env[name] = value;
+      if (value === undefined) unset.push(name);
+      else env[name] = value;
     }
-    return env;
+    for (const name of unset) delete env[name];
+    return { env, unset };
   }
 
   async #placeInputs(task: TaskDefinition): Promise<Record<string, string>> {
@@ -280,6 +281,11 @@ class LocalRun {
     }
     return paths;
   }
+}
+
+function unsetNote(names: readonly string[]): string {
+  if (names.length === 0) return '';
+  return `\nThe task gets ${names.join(', ')} from the cluster; if it needs a value in runLocally, set that environment variable`;
 }
 
 function failureReason(error: unknown, limit: TimeLimit): { code: string; cause?: unknown } {

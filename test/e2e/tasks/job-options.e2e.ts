@@ -101,6 +101,59 @@ scenario('the options of jobs', { size: 3 }, async (cluster, step) => {
     assert.match(cli('trigger add plain.ts --all', 2), /`on` of defineTasks .* starts nothing/);
   });
 
+  await step('a pipeline needs no value until trigger passes its parameters', async () => {
+    const params = 'params: { to: { type: string, required: true } }';
+    const module = '{ run: \'test "$TO" = ada\', env: { TO: "${{ params.to }}" } }';
+    writeFileSync(join(cwd, 'greet.yaml'), `name: greet\n${params}\nmodules: { a: ${module} }`);
+    cli('trigger add greet.yaml');
+    await (await skein.trigger('greet', { to: 'ada' })).result();
+    await assert.rejects(skein.trigger('greet'), { code: 'PARAM_INVALID', message: /`to`/ });
+  });
+
+  await step('a large input reaches a job, its own job, new code and a repair', async () => {
+    const input = '語'.repeat(340_000);
+    const source = (fn: string): string => `
+      import { connect, defineTasks } from 'skein/tasks';
+      const task = defineTasks(import.meta.filename);
+      export const size = task('size', { cache: 'strict', fn: (text) => text.length });
+      export const pass = task('pass', { fn: ${fn} });`;
+    const add = (fn: string): string => {
+      writeFileSync(join(cwd, 'large.ts'), source(fn));
+      return cli('trigger add large.ts --all');
+    };
+    add('() => 0');
+    cli('queue pause pass');
+    const job = await skein.trigger('pass', input, { key: 'zoë@example.com' });
+    assert.match(add("() => { throw new Error('bug'); }"), /pass: 1 unfinished job gets the new/);
+    cli('queue resume pass');
+    await assert.rejects(job.result(), /bug/);
+    add("async (text) => (await connect().trigger('size', text)).id");
+    const repair = cli(`runs rerun ${job.id} --failed --detach -o name`).split('\n')[0]!;
+    const child = await skein.attach(repair).result();
+    assert.equal(await skein.attach(child as string).result(), input.length);
+    assert.equal(await (await skein.trigger('size', `${input}!`)).result(), input.length + 1);
+    await assert.rejects(skein.trigger('size', input + input), { code: 'REQUEST_TOO_LARGE' });
+  });
+
+  await step('a postponed job keeps its attempt and its process', async () => {
+    writeFileSync(
+      join(cwd, 'later.ts'),
+      `import { defineTasks, RetryLater } from 'skein/tasks';
+      let calls = 0;
+      export default defineTasks(import.meta.filename)('later', {
+        retry: 1,
+        requires: { node: '${node.name}' },
+        fn(_, { attempt }) {
+          if (++calls < 3) throw new RetryLater('100ms');
+          return attempt;
+        },
+      });`,
+    );
+    cli('trigger add later.ts');
+    const limit = { key: 'crm', max: 1, per: '200ms' };
+    assert.equal(await (await skein.trigger('later', 0, { limit })).result(), 1);
+  });
+
   await step('submit and run take the options, and map refuses them', async () => {
     const replaced = await skein.submit(doubledRoot, 1, { delay: '1h', debounce: 'a' });
     assert.equal(await skein.run(doubledRoot, 9, { delay: '1ms', debounce: 'a', mutex: 'a' }), 6);

@@ -41,6 +41,8 @@ export const cacheVerdicts = [
 export interface ChangedFile {
   readonly path: string;
   readonly change: 'added' | 'changed' | 'removed';
+  /** Set if only the file's mode has changed. Both are octal, such as `644`. */
+  readonly modes?: { readonly before: string; readonly after: string };
 }
 
 /** One part of a cache key that differs from the earlier result's. */

@@ -18,6 +18,7 @@ import type { Changes } from '../io/recompile.ts';
 import type { Caller } from '../../../http/auth/roles.ts';
 import type { RunId } from '../../../core/lib/ids.ts';
 import { JOB_INPUT_BYTES_MAX } from '../../../pipeline/limits.ts';
+import { mayHaveParamsInInput, paramsInInput } from '../io/pipeline-input.ts';
 
 /** JSON can make an input three times as long, if it escapes all that is not ASCII. */
 export const RUN_BODY_BYTES_MAX = 4 * JOB_INPUT_BYTES_MAX;
@@ -67,11 +68,16 @@ export async function runByHand(
 ): Promise<Started> {
   const trigger = typeof named === 'string' ? await triggerToStart(triggers, named) : named;
   const options = jobFields(body ?? {});
-  if (caller !== undefined) checkStart(caller, trigger, body?.params, body?.ref, options);
+  const sent = body?.params ?? {};
+  const members = mayHaveParamsInInput(trigger, sent)
+    ? await paramsInInput(trigger, sent, blobs)
+    : undefined;
+  const given = members ?? sent;
+  if (caller !== undefined) checkStart(caller, trigger, given, body?.ref, options);
   checkTakesOptions(trigger.spec, options);
   const occasion = { kind: 'manual', id: requestKey } as const;
   const sender = { ...(caller && { by: caller.actor }), isAbandoned };
-  const { expectedVersion, ref, params: given = {} } = body ?? {};
+  const { expectedVersion, ref } = body ?? {};
   if (ref !== undefined && trigger.on.repository === undefined)
     throw new SkeinError('REQUEST_INVALID', `trigger ${trigger.name} follows no repository`, {
       hint: 'Omit --ref.',
@@ -90,7 +96,7 @@ export async function runByHand(
         blobs,
         trigger,
         { occasion, ...sender, expectedVersion, ...(parent !== undefined && { parent }) },
-        { params: given, options, plainParams, secretOf },
+        { params: given, options, plainParams: members ? undefined : plainParams, secretOf },
       );
   const started = startedOf(trigger, answer);
   if (isSkeinError(started)) throw started;

@@ -2,7 +2,7 @@
  * Names the files behind a cache miss. The replicated state has only the CIDs of the two file
  * lists, so the node that was asked fetches and compares them.
  */
-import { blobsOf, specialMode } from '../../../core/cell/spec/files/files.ts';
+import { blobsOf, FILE_MODE, PROGRAM_MODE, specialMode } from '../../../core/cell/spec/files/files.ts';
 import type { BlobFile, FilesRef } from '../../../core/cell/spec/types.ts';
 import type { Slice } from '../../../core/lib/slice.ts';
 import type { CacheChange, ChangedFile } from '../../../core/plan/explain/cache.ts';
@@ -81,9 +81,9 @@ function* changedFiles(
 ): Generator<undefined, ChangedFile[]> {
   const textOf = ({ cid, executable, marks, link }: BlobFile): string =>
     `${cid} ${executable} ${link ?? specialMode(executable, marks) ?? ''}`;
-  const earlier = new Map<string, string>();
+  const earlier = new Map<string, BlobFile>();
   for (const file of before) {
-    earlier.set(file.path, textOf(file));
+    earlier.set(file.path, file);
     if (slice.spent(FILE_STEPS)) yield undefined;
   }
   const found: ChangedFile[] = [];
@@ -91,9 +91,19 @@ function* changedFiles(
     const { path } = file;
     const old = earlier.get(path);
     earlier.delete(path);
-    if (old !== textOf(file)) found.push({ path, change: old === undefined ? 'added' : 'changed' });
+    if (old === undefined) found.push({ path, change: 'added' });
+    else if (textOf(old) !== textOf(file))
+      found.push({ path, change: 'changed', ...modeChange(old, file) });
     if (slice.spent(FILE_STEPS)) yield undefined;
   }
   for (const path of earlier.keys()) found.push({ path, change: 'removed' });
   return found;
+}
+
+/** Returns the two modes of a changed file, if its content is the same. */
+function modeChange(before: BlobFile, after: BlobFile): Pick<ChangedFile, 'modes'> {
+  if (before.cid !== after.cid || (before.link ?? after.link) !== undefined) return {};
+  const modeOf = ({ executable, marks }: BlobFile): string =>
+    (marks?.mode ?? (executable ? PROGRAM_MODE : FILE_MODE)).toString(8);
+  return { modes: { before: modeOf(before), after: modeOf(after) } };
 }
