@@ -142,7 +142,7 @@ export class Ledger {
       this.onEffect?.(opened);
       this.#effects.set(module, opened);
     }
-    for (const { key } of record.limits) this.#hold(key, opened);
+    for (const { key, perMs } of record.limits) if (perMs === undefined) this.#hold(key, opened);
     return opened;
   }
 

@@ -102,6 +102,8 @@ import { rowsWithoutRuns } from './automation/rows-without-runs.ts';
 import { triggerInLastLog } from './automation/trigger-in-last-log.ts';
 import { cancelResent } from './merges/cancel-resent.ts';
 import { publishedApart } from './merged-runs/published-apart.ts';
+import { jobsNextYear } from './scheduling/jobs-next-year.ts';
+import { jobsRate } from './scheduling/jobs-rate.ts';
 import { jobsUnique } from './scheduling/jobs-unique.ts';
 import { jobsUpdatedApart } from './scheduling/jobs-updated-apart.ts';
 import { jobsUpdatedRetry } from './scheduling/jobs-updated-retry.ts';
@@ -368,6 +370,8 @@ export const scenarios: readonly Scenario[] = [
   groupApart,
   jobsApart,
   jobsUnique,
+  jobsRate,
+  jobsNextYear,
   jobsUpdatedApart,
   jobsUpdatedRetry,
   jobsStartedApart,

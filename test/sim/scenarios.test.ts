@@ -74,6 +74,8 @@ const SLOW: ReadonlySet<string> = new Set([
   'jobs-wrong-clock',
   'jobs-wrong-clock-apart',
   'jobs-unique',
+  'jobs-rate',
+  'jobs-next-year',
   'stored-jobs-failover',
   'batches-apart',
   'stored-jobs-apart',

@@ -51,6 +51,8 @@ interface FollowedCell {
   readonly runs: Map<number, FollowedRun>;
   /** The claims that hold each limit key. */
   readonly holders: Map<string, Set<string>>;
+  /** The time of each claim under a rate limit, by key and fence. */
+  readonly starts: Map<string, Map<number, number>>;
 }
 
 export class PolicyChecker implements Checker {
@@ -118,7 +120,8 @@ export class PolicyChecker implements Checker {
         for (const one of [fence, hedge?.fence ?? 0])
           if (state.awaitingCopies.has(one)) run.free.add(one);
         if (phase !== 'claimed' || run.free.has(fence)) continue;
-        for (const { key } of spec.modules[template]!.policy?.limits ?? []) {
+        for (const { key, perMs } of spec.modules[template]!.policy?.limits ?? []) {
+          if (perMs !== undefined) continue;
           const holders = cell.holders.get(key) ?? new Set();
           cell.holders.set(key, holders.add(nameOf({ run: number, module: index })));
         }
@@ -264,7 +267,12 @@ export class PolicyChecker implements Checker {
    * permits. This also applies to a node that reconnects.
    */
   #hold(cell: FollowedCell, module: ModuleSpec, event: ModuleEvent): void {
-    for (const { key, max } of module.policy?.limits ?? []) {
+    for (const limit of module.policy?.limits ?? []) {
+      const { key, max, perMs } = limit;
+      if (perMs !== undefined) {
+        this.#start(cell, limit, event);
+        continue;
+      }
       const holders = cell.holders.get(key) ?? new Set();
       if (holders.size >= max)
         this.#report(
@@ -275,6 +283,19 @@ export class PolicyChecker implements Checker {
     }
   }
 
+  /** S28: checks that a claim keeps to a rate. A claim that returns with its node counts once. */
+  #start(cell: FollowedCell, { key, max, perMs }: Limit, event: ModuleEvent): void {
+    const starts = cell.starts.get(key) ?? new Map<number, number>();
+    if (starts.has(event.fence)) return;
+    const recent = [...starts.values()].filter((at) => at > event.at - perMs!).length;
+    if (recent >= max)
+      this.#report(
+        'S28',
+        `${event.runId} was claimed after ${recent} others under the rate ${key}`,
+      );
+    cell.starts.set(key, starts.set(event.fence, event.at));
+  }
+
   #leave(cell: FollowedCell, module: ModuleSpec, event: Pick<ModuleEvent, 'run' | 'module'>): void {
     for (const { key } of module.policy?.limits ?? []) cell.holders.get(key)?.delete(nameOf(event));
   }
@@ -282,7 +303,10 @@ export class PolicyChecker implements Checker {
   #cell(id: CellId): FollowedCell {
     let cell = this.#cells.get(id);
     if (cell === undefined)
-      this.#cells.set(id, (cell = { queuePaused: false, runs: new Map(), holders: new Map() }));
+      this.#cells.set(
+        id,
+        (cell = { queuePaused: false, runs: new Map(), holders: new Map(), starts: new Map() }),
+      );
     return cell;
   }
 

@@ -11,6 +11,8 @@ import type { ClientRequest } from '../../../src/protocol/messages.ts';
 import type { SimNode } from '../../sim-node.ts';
 import { jobSpec } from '../../workload/job-spec.ts';
 import type { Scene } from '../scene.ts';
+import { withJobSettings } from '../../../src/core/cell/spec/job-settings.ts';
+import type { JobSettings } from '../../../src/records/automation/job-settings.ts';
 
 const NAME = 'job';
 
@@ -62,6 +64,25 @@ export class DeployedTask {
       occasion: String(++this.#jobCount),
       spec: encodeStoredRun(withJobOptions(stored, options, { name: NAME, now: 0 })),
     })!;
+  }
+
+  /** Starts a job as `trigger` does, so that it can be stored. */
+  trigger(node: SimNode, job: JobSettings): RunId {
+    const { id: row, versions } = node.replica!.state.tables.triggers.rows.get(NAME)![0]!;
+    const { process, runtime } = node.incarnation!;
+    let isCopied = job.inputFile === undefined;
+    if (!isCopied)
+      process.run(() =>
+        runtime.gather(withJobSettings(jobSpec({}), job), (error) => (isCopied = !error)),
+      );
+    this.#scene.until('the input has a second copy', () => isCopied);
+    const occasion = String(++this.#jobCount);
+    const fire = { name: NAME, row, version: versions[0].id, kind: 'manual', occasion } as const;
+    return this.#request(node, { type: 'fire', ...fire, spec: '', job })!;
+  }
+
+  hasStarted(runId: RunId): boolean {
+    return this.#versionsOf(runId).length > 0;
   }
 
   /** Demands that a job succeeds, and that its attempts ran these versions. */

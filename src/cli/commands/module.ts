@@ -262,7 +262,10 @@ function cacheLines(cache: ModuleExplanationJson['cache']): string[] {
   if (cache === undefined) return [];
   const changes = cache.changes.flatMap(({ text, files = [], moreFiles = 0 }) => [
     `    ${oneLine(text)}`,
-    ...files.map(({ path, change, modes }) => `      ${change}: ${oneLine(path)}${modes ? ` (only its mode, from ${modes.before} to ${modes.after})` : ''}`),
+    ...files.map(
+      ({ path, change, modes }) =>
+        `      ${change}: ${oneLine(path)}${modes ? ` (only its mode, from ${modes.before} to ${modes.after})` : ''}`,
+    ),
     ...(moreFiles === 0 ? [] : [`      and ${moreFiles} more`]),
   ]);
   return [`  cache: ${oneLine(cache.text)}`, ...changes];

@@ -9,7 +9,13 @@ const changeSchema = z.strictObject({
   name: z.string().meta({ description: 'The variable, parameter, input or dependency, or empty' }),
   text: z.string(),
   files: z
-    .array(z.strictObject({ path: z.string(), change: z.enum(['added', 'changed', 'removed']), modes: z.strictObject({ before: z.string(), after: z.string() }).exactOptional() }))
+    .array(
+      z.strictObject({
+        path: z.string(),
+        change: z.enum(['added', 'changed', 'removed']),
+        modes: z.strictObject({ before: z.string(), after: z.string() }).exactOptional(),
+      }),
+    )
     .exactOptional()
     .meta({ description: 'The first changed files of a directory; absent if unknown' }),
   moreFiles: count.exactOptional().meta({ description: 'Number of changed files not listed' }),

@@ -64,7 +64,10 @@ export async function compileRegistration(
       (isRemote && params[name]!.computed !== undefined) ||
       filled.pipeline.params[name]!.whyRequired?.isIndirect === true,
   );
-  const isRecompiled = isRemote || (on === undefined && standIns.length > 0 && supplied.length > 0) || (on !== undefined && recompiles(on));
+  const isRecompiled =
+    isRemote ||
+    (on === undefined && standIns.length > 0 && supplied.length > 0) ||
+    (on !== undefined && recompiles(on));
   if (isRecompiled && (stored.origin.text === '' || pipeline.settle !== undefined))
     throw notRecompilable(pipeline);
   // Report the missing parameters that nothing supplies.

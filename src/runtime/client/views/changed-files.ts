@@ -2,7 +2,12 @@
  * Names the files behind a cache miss. The replicated state has only the CIDs of the two file
  * lists, so the node that was asked fetches and compares them.
  */
-import { blobsOf, FILE_MODE, PROGRAM_MODE, specialMode } from '../../../core/cell/spec/files/files.ts';
+import {
+  blobsOf,
+  FILE_MODE,
+  PROGRAM_MODE,
+  specialMode,
+} from '../../../core/cell/spec/files/files.ts';
 import type { BlobFile, FilesRef } from '../../../core/cell/spec/types.ts';
 import type { Slice } from '../../../core/lib/slice.ts';
 import type { CacheChange, ChangedFile } from '../../../core/plan/explain/cache.ts';
