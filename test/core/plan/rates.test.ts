@@ -53,6 +53,18 @@ test('a merge counts the starts of both sides, and the shared ones once', () => 
   assert.deepEqual([admits(cell), admits(cell)], [true, false]);
 });
 
+test('an execution that began late counts from then', () => {
+  const cell = new BacklogCell(limited({ ...crm, max: 1 }));
+  const { run } = cell.start({ storeFrom: 100 });
+  const fence = cell.claim(run, 0, cell.session);
+  cell.now += 15_000;
+  cell.result(run, 0, fence, { ...succeeded(), durationMs: 5000 });
+  cell.now += MINUTE_MS - 6000;
+  assert.equal(admits(cell), false);
+  cell.now += 1000;
+  assert.equal(admits(cell), true);
+});
+
 test('a shorter period applies at once', () => {
   const cell = new BacklogCell(limited({ ...crm, max: 1, perMs: 1440 * MINUTE_MS }));
   admits(cell);

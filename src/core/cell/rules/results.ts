@@ -33,7 +33,7 @@ import { type Applied, rejected } from '../spec/reply.ts';
 import { isNeverRetried } from './executions/retry.ts';
 import { takeForImages } from './reuse/reuse.ts';
 import { keepStoppedValues } from './executions/stopped-values.ts';
-import { endingIsOver } from '../state/scheduling/permits.ts';
+import { correctRateStart, endingIsOver } from '../state/scheduling/permits.ts';
 import {
   isFinal,
   isRunFinal,
@@ -199,6 +199,7 @@ function underLastFence(
     }
     stopOtherOfTwo(state, module, item.fence, events);
   }
+  correctRateStart(state, module, kept.outcome.durationMs);
   // Any claim that is still live belongs to the execution that reported this result.
   for (const fence of liveFences(module)) dropClaim(state, module, fence, true);
   if (kept.outcome.ok) {

@@ -39,7 +39,7 @@ const limitType = types.map({
   per: {
     type: types.duration,
     description:
-      'Makes it a rate limit: at most `max` executions are assigned to nodes in any period of this length, including retries. Limits of the same key without `per` count separately.',
+      'Makes it a rate limit: at most `max` executions start in any period of this length, including retries. Until an execution has ended, it counts from its assignment to a node. Limits of the same key without `per` count separately.',
   },
 });
 const limitKeys = types.keyNames(limitType);

@@ -100,6 +100,16 @@ export function recordRateStart(state: CellState, module: ModuleRecord, fence: F
     state.sharedRevision = state.appliedIndex;
 }
 
+/** Corrects those starts, once the result of the module's last claim says how long it has run. */
+export function correctRateStart(state: CellState, module: ModuleRecord, durationMs: number): void {
+  for (const { key, perMs } of modulePolicy(specOf(module)).limits) {
+    if (perMs === undefined) continue;
+    const start = { at: Math.floor(state.now - durationMs), fence: module.fence };
+    state.rates.correct(key, start, module.startedAt);
+    state.sharedRevision = state.appliedIndex;
+  }
+}
+
 /** Returns the name under which claims count against a limit. Rates and permits do not mix. */
 export function counterOf({ key, perMs }: Limit): string {
   return perMs === undefined ? key : ownKey(`rate ${key}`);

@@ -66,6 +66,22 @@ export class Rates {
     return hasRate;
   }
 
+  /**
+   * Moves a start to the time at which its execution really began. Otherwise one that had to wait
+   * for its process would leave too little time before the starts of the next period.
+   * @param claimedAt The time with which it was recorded.
+   */
+  correct(key: string, start: Start, claimedAt: number): void {
+    const entry = this.#byKey.get(key);
+    if (entry === undefined || start.at <= claimedAt) return;
+    const { starts } = entry;
+    const position = starts.findLastIndex(({ at, fence }) => fence === start.fence || at < claimedAt);
+    if (starts[position]?.fence !== start.fence) return;
+    starts.splice(position, 1);
+    starts.splice(starts.findLastIndex(({ at }) => at <= start.at) + 1, 0, start);
+    this.#byExpiry.changed(entry);
+  }
+
   /** Adds the starts of a snapshot or of another cell. Adding them again changes nothing. */
   merge(all: readonly KeyStarts[]): void {
     for (const other of all) {
