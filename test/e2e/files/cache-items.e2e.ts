@@ -1,6 +1,6 @@
 /** A real node runs only the new items of a cached pipeline, and explains each miss. */
 import assert from 'node:assert/strict';
-import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { chmodSync, chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { runCli } from '../support/cli.ts';
 import { scenario } from '../support/scenario.ts';
@@ -115,6 +115,12 @@ scenario(
       );
       const moved = await run('sweep/p.json', sweep('[1,3,2]'));
       assert.match(moved, /^lint p.json, train 2 2, train 3 1,/);
+      chmodSync(join(root, 'sweep/train.sh'), 0o660);
+      await run('sweep/p.json', sweep('[1,3,2]'));
+      assert.match(
+        await skein('module', 'explain', 'latest', 'train'),
+        /changed: train.sh \(only its mode, from 6\d4 to 660\)\n/,
+      );
     });
 
     await step(

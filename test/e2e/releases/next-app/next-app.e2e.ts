@@ -30,6 +30,7 @@ import {
   type Records,
 } from './records.ts';
 import { overtakeBacklog, renameColumn, repairOutage, type Shop } from './second-month.ts';
+import { keepToRate } from './rate-limited.ts';
 
 const JOBS = Number(process.env['BURST_JOBS'] ?? 5000);
 const VISITORS = 32;
@@ -76,19 +77,22 @@ async function install(): Promise<void> {
   await npx('prisma generate');
 }
 
-/** Starts three nodes, to which the project is an empty directory. */
-async function startNodes(cluster: Cluster): Promise<void> {
+/** Starts a node, to which the project is an empty directory. */
+async function launch(cluster: Cluster, name: string): Promise<void> {
   const prefix = ['unshare', '-rm', 'sh', '-c', 'mount -t tmpfs none "$0" && exec "$@"', project];
-  const program = join(home, 'nodes/bin/skein');
+  const env = {
+    PATH: toolEnv.PATH,
+    DOCKER_HOST: `unix://${join(home, 'no-engine.sock')}`,
+    SHOP_NODE: name,
+    SHOP_HANG: join(home, `hang-${name}`),
+    SHOP_FILE: join(project, 'jobs.js'),
+  };
+  await cluster.launch(name, { prefix, program: join(home, 'nodes/bin/skein'), env });
+}
+
+async function startNodes(cluster: Cluster): Promise<void> {
   for (const name of ['n0', 'n1', 'n2']) {
-    const env = {
-      PATH: toolEnv.PATH,
-      DOCKER_HOST: `unix://${join(home, 'no-engine.sock')}`,
-      SHOP_NODE: name,
-      SHOP_HANG: join(home, `hang-${name}`),
-      SHOP_FILE: join(project, 'jobs.js'),
-    };
-    await cluster.launch(name, { prefix, program, env });
+    await launch(cluster, name);
     await until('the first node', () => cluster.node('n0').event('leader-elected'));
   }
   await cluster.ready();
@@ -190,7 +194,7 @@ scenario(
     await leader.ask('PUT', '/api/v1/secrets/PAYMENTS_URL', { value: payments.url });
     await deploy(cluster, 1);
     const scope = [
-      ...[...KINDS, 'receipt', 'newsletter', 'alert', 'order', 'confirm'].map(
+      ...[...KINDS, 'receipt', 'newsletter', 'alert', 'order', 'confirm', 'contact'].map(
         (name) => `--start ${name}`,
       ),
       ...['input', 'delay', 'debounce', 'mutex'].map((name) => `--param ${name}`),
@@ -241,5 +245,8 @@ scenario(
       await event(shop);
       t.diagnostic(`${event.name} took ${Date.now() - begunAt} ms`);
     }
+    await launch(cluster, disruptions.killedNode);
+    await cluster.ready();
+    t.diagnostic(await keepToRate(shop, cluster));
   },
 );

@@ -36,7 +36,7 @@ export interface Shop {
 export async function renameColumn(shop: Shop): Promise<void> {
   const { project, postgres, shell } = shop;
   const dueAt = Date.now() + REMINDER_DELAY_MS;
-  const ids = await send(shop, 'remind', JOBS, { dueAt });
+  const ids = await send(shop, 'remind', JOBS, () => ({ dueAt }));
   await shell('skein queue pause remind --reason migration');
   assert.equal((await countsOf(shop, 'remind')).delayed, JOBS);
 
@@ -111,11 +111,17 @@ export async function overtakeBacklog(shop: Shop): Promise<void> {
 }
 
 /** Requests jobs from the application, and returns their IDs. */
-async function send({ url }: Shop, kind: string, count: number, more = {}): Promise<string[]> {
+export async function send(
+  { url }: Shop,
+  kind: string,
+  count: number,
+  fieldsOf = (_serial: number): object => ({}),
+): Promise<string[]> {
   const ids = Array.from({ length: count }, (_, serial) => `month-2-${kind}-${serial}`);
-  const unsent = ids.values();
+  const unsent = ids.entries();
   const visit = async (): Promise<void> => {
-    for (const id of unsent) {
+    for (const [serial, id] of unsent) {
+      const more = fieldsOf(serial);
       const body = JSON.stringify({ id, kind, user: 'ada', requestedAt: Date.now(), ...more });
       await until(`${id} is accepted`, async () => (await fetch(url, { method: 'POST', body })).ok);
     }
@@ -129,7 +135,7 @@ async function countsOf({ node }: Shop, task: string): Promise<TaskCountsJson> {
   return tasks.find(({ name }) => name === task)!;
 }
 
-async function drained(shop: Shop, task: string): Promise<TaskCountsJson> {
+export async function drained(shop: Shop, task: string): Promise<TaskCountsJson> {
   const isDrained = async (): Promise<boolean> => {
     await sleep(500);
     const { executing, ready, delayed } = await countsOf(shop, task);

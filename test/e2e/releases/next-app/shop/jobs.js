@@ -1,6 +1,6 @@
 import { existsSync, rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect, defineTasks } from 'skein/tasks';
+import { connect, defineTasks, RetryLater } from 'skein/tasks';
 import { db } from './db.js';
 import { release } from './release.js';
 
@@ -76,5 +76,16 @@ export const order = task('order', {
     await post(`charge/${input.id}`, { 'Idempotency-Key': context.idempotencyKey });
     await skein.trigger('confirm', { id: input.id });
     await book(input, context);
+  },
+});
+
+export const contact = task('contact', {
+  secrets: ['CRM_URL'],
+  limit: { key: 'crm', max: 20, per: '1s' },
+  retry: 1,
+  async fn({ id }) {
+    const response = await fetch(`${process.env.CRM_URL}/${id}`, { method: 'PUT' });
+    await response.arrayBuffer();
+    if (response.status === 429) throw new RetryLater(`${response.headers.get('retry-after')}s`);
   },
 });

@@ -9,6 +9,7 @@ export async function POST(request) {
     remind: { delay: dueAt === undefined ? '5s' : new Date(dueAt) },
     reindex: { delay: '5s', debounce: user },
     sync: { mutex: `user-${user}` },
+    contact: { mutex: `user-${user}` },
   }[kind];
   const run = await skein.trigger(kind, { id, user }, { ...options, key: id });
   await db.job.create({ data: { id, kind, user, runId: run.id, requestedAt } });
