@@ -16,6 +16,7 @@ import {
   type Mode,
 } from './names.ts';
 import { moduleKeys, pipelineKeys, type AcceptedModule, type PipelineOptions } from './types.ts';
+import { isRecord } from '../records/json.ts';
 
 /** How a run gets its input: in a parameter of either type, or as the items of a map. */
 export type InputForm = 'text' | 'file' | 'items';
@@ -80,8 +81,8 @@ export function pipelineOf(final: TaskDefinition, form: InputForm = 'text'): Def
 function onOf({ on, pipeline, keepKeys }: TaskDefinition): PipelineOptions['on'] {
   const events = on ?? pipeline.on;
   const time = keepKeys ?? keepKeysOf(on) ?? keepKeysOf(pipeline.on);
-  const isMap = events === undefined || typeof events === 'object';
-  return time === undefined || !isMap ? events : { ...events, 'keep-keys': time };
+  const isMap = events === undefined || isRecord(events);
+  return time === undefined || !isMap ? events : { ...(events as object), 'keep-keys': time };
 }
 
 function keepKeysOf(on: unknown): TaskDefinition['keepKeys'] {

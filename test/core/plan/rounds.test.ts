@@ -41,7 +41,7 @@ test('a small customer takes its turn, even after the others have aged', () => {
   queue.now += 600_000;
   assert.equal(queue.work(2), 'ab');
   queue.add('c');
-  assert.equal([...queue.work(3)].sort().join(''), 'abc');
+  assert.equal(queue.work(3).split('').sort().join(''), 'abc');
 });
 
 test('the first job with a key does not wait for a backlog without keys', () => {
@@ -56,7 +56,7 @@ test('the first job with a key does not wait for a backlog without keys', () => 
 
 test('more customers than there are buckets take turns too', () => {
   const queue = new Queue();
-  const keys = [...'abcdefghijklmnopqrstuvwxyz'];
+  const keys = 'abcdefghijklmnopqrstuvwxyz'.split('');
   queue.add(keys.flatMap((key) => [key, key, key]));
   assert.equal(queue.work(52), keys.join('').repeat(2));
 });

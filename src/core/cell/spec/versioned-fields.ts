@@ -75,6 +75,6 @@ export function needsNewer(word: string): SkeinError {
  */
 export function versionedFingerprint(spec: RunSpec): string {
   // Unused features are left out, so that a new one does not change stored fingerprints.
-  const usages = features.map(({ name, usage }) => [name, usage(spec)]);
-  return jsonText(usages.filter(([, usage]) => usage !== undefined) as never);
+  const usages = features.map(({ name, usage }) => [name, usage(spec) as never]);
+  return jsonText(usages.filter(([, usage]) => usage !== undefined));
 }

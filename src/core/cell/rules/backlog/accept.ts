@@ -102,7 +102,7 @@ function timingOf({ delayMs }: JobSettings): Pick<Template, 'hasDelay' | 'isTime
 
 /**
  * Whether a job is valid because another one of its batch has been stored in this lane. Only limits
- * can contradict the task, so other settings are valid if they are in range.
+ * and an input file can contradict the task, so other settings are valid if they are in range.
  */
 export function fitsLane({ backlog }: CellState, lane: Lane, settings: JobSettings): boolean {
   const { hasDelay, isTimed } = timingOf(settings);
@@ -110,7 +110,7 @@ export function fitsLane({ backlog }: CellState, lane: Lane, settings: JobSettin
     backlog.lanes.get(lane.id) === lane &&
     lane.template.hasDelay === hasDelay &&
     lane.template.isTimed === isTimed &&
-    settings.limits === undefined &&
+    (settings.limits ?? settings.inputFile) === undefined &&
     (settings.delayMs ?? 0) <= DURATION_MS_MAX &&
     areValidSettings(settings)
   );

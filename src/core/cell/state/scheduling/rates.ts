@@ -75,7 +75,9 @@ export class Rates {
     const entry = this.#byKey.get(key);
     if (entry === undefined || start.at <= claimedAt) return;
     const { starts } = entry;
-    const position = starts.findLastIndex(({ at, fence }) => fence === start.fence || at < claimedAt);
+    const position = starts.findLastIndex(
+      ({ at, fence }) => fence === start.fence || at < claimedAt,
+    );
     if (starts[position]?.fence !== start.fence) return;
     starts.splice(position, 1);
     starts.splice(starts.findLastIndex(({ at }) => at <= start.at) + 1, 0, start);
