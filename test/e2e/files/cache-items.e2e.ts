@@ -1,6 +1,6 @@
 /** A real node runs only the new items of a cached pipeline, and explains each miss. */
 import assert from 'node:assert/strict';
-import { chmodSync, chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { runCli } from '../support/cli.ts';
 import { scenario } from '../support/scenario.ts';
