@@ -23,7 +23,7 @@ import { defineCommand, type Session } from '../command.ts';
 import { readOptions } from '../options.ts';
 import { moduleLogOptions } from './logs/flags.ts';
 import { printLogs } from './logs.ts';
-import type { Limit } from '../../records/module.ts';
+import type { Limit } from '../../core/cell/spec/types.ts';
 
 const list = defineCommand({
   usage: 'list <run>',
