@@ -58,7 +58,7 @@ test("each task keeps its own `on`, and a file's follows its default export", as
     'report.cjs': `const { defineTasks } = require('skein/tasks');
       module.exports = defineTasks(__filename, { ${onAt(2)} })('report', { fn() {} });`,
     'jobs.ts': `${HEAD} export { default as backup, verify } from './backup.ts';
-      export { default as report } from './report.cjs';
+      export { default as report } from ${JSON.stringify('./report.cjs')};
       const task = defineTasks(import.meta.filename, { on: { 'keep-keys': '1d' } });
       export const purge = task('purge', { ${onAt(3)}, fn() {} });
       export const mail = task('mail', { needs: { purge }, fn() {} });`,

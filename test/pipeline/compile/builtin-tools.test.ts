@@ -57,7 +57,7 @@ modules:
 
 test('a module field that older cells refuse requires a tool, unless only the leader acts on it', () => {
   // A worker may be older than its cell, and is sent modules without the fields that it lacks.
-  const ofLeader: readonly string[] = [];
+  const ofLeader: readonly string[] = ['policy.limits[].perMs'];
   const withoutTool = addedFields(moduleTemplate, 'module', (module) => module)
     .filter(({ shape }) => shape.olderLevels?.type === 'refuse')
     .filter(({ shape, set }) => {

@@ -33,8 +33,8 @@ test('refuses wrong options by the names that the caller wrote', async () => {
   assert.throws(() => connect({ api: [] }), /api is an empty list/);
   assert.throws(() => connect({ tlsFingerprint: 'ab' }), { message: /^tlsFingerprint is "ab"/ });
   await assert.rejects(
-    connect({ dataDir: home }).trigger('a', 1, { key: 'a b' }),
-    /The key is "a b"/,
+    connect({ dataDir: home }).trigger('a', 1, { key: '' }),
+    /The key must be a non-empty string/,
   );
 });
 
