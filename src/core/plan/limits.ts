@@ -150,8 +150,11 @@ export const AHEAD_SLOTS_MAX = 512;
 export const AHEAD_QUEUES_MAX = 32;
 /** Time for which a node gets no claims ahead after it has returned one. */
 export const QUEUE_REST_MS = 250;
-/** Average number of queued claims per ms that the planner may check for a recall. */
-export const RECALL_CHECKS_PER_MS = 256;
+/** Average number of queued claims per ms that the planner checks for a recall. */
+export const RECALL_CHECKS_PER_MS = 16;
+/** The planner checks more per ms, up to the maximum, rather than delay a recall by more than this. */
+export const RECALL_DELAY_MS = 50;
+export const RECALL_CHECKS_PER_MS_MAX = 256;
 
 /**
  * A node is not emptied for a suspect once one of its modules has run for this long, and for half

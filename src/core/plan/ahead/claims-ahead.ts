@@ -19,6 +19,8 @@ import {
   QUEUE_REST_MS,
   QUICK_MODULE_MS_MAX,
   RECALL_CHECKS_PER_MS,
+  RECALL_CHECKS_PER_MS_MAX,
+  RECALL_DELAY_MS,
   TAKEOVER_WORK_MS_MIN,
 } from '../limits.ts';
 import { hasCapacity, type NodeCapacity } from '../placement.ts';
@@ -132,7 +134,7 @@ export class ClaimsAhead {
     const context = call.context();
     const queues = new NodeQueues({ state, now, short: this.short, isEnding });
     queues.waiters.push(...this.waiters(state, heads), ...buckets.flatMap(leadingUsers));
-    if (checks) this.checkAt = now + Math.floor(this.queued.size / RECALL_CHECKS_PER_MS);
+    if (checks) this.checkAt = now + checkIntervalMs(this.queued.size);
     const recalls = checks ? this.recalls(context, queues) : [];
     if (adds && recalls.length === 0) this.add(call, context, queues, heads);
     return recalls;
@@ -252,12 +254,22 @@ export class ClaimsAhead {
     );
     const takers: Takers = { idle, exhausted: new Set(), settled: new Set() };
     const recalls: ModuleRecord[] = [];
+    /** The latest verdict on each node. The items of a list share it. */
+    const judged = new Map<NodeCapacity, { module: ModuleRecord; yields: boolean }>();
+    const yields = (capacity: NodeCapacity, module: ModuleRecord): boolean => {
+      let latest = judged.get(capacity);
+      if (latest === undefined || !areAlike(latest.module, module)) {
+        latest = { module, yields: this.mustYield(context, queues, capacity, module) };
+        judged.set(capacity, latest);
+      }
+      return latest.yields;
+    };
     for (const module of [...this.queued.keys()].toReversed()) {
       const capacity = copies.get(module.session);
       const isRecalled =
         capacity === undefined ||
         isPaused ||
-        this.mustYield(context, queues, capacity, module) ||
+        yields(capacity, module) ||
         this.isTakenOver(context, takers, capacity, module);
       if (isRecalled) recalls.push(module);
     }
@@ -351,6 +363,15 @@ function leadingUsers({ requirement, users }: Bucket): Waiter[] {
       const { user } = bestOf({ lines }).run.record;
       return { requirement, level, needsSlot: false, run: undefined, user };
     });
+}
+
+function areAlike(a: ModuleRecord, b: ModuleRecord): boolean {
+  return a.run === b.run && specOf(a) === specOf(b) && a.requirement === b.requirement;
+}
+
+function checkIntervalMs(queuedCount: number): number {
+  const usualMs = Math.min(queuedCount / RECALL_CHECKS_PER_MS, RECALL_DELAY_MS);
+  return Math.floor(Math.max(usualMs, queuedCount / RECALL_CHECKS_PER_MS_MAX));
 }
 
 function isEmptier(a: NodeCapacity, b: NodeCapacity): boolean {
