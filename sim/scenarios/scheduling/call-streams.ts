@@ -12,18 +12,20 @@ import { modulesOf } from '../../workload/modules.ts';
 import type { SimNode } from '../../sim-node.ts';
 import type { Scenario } from '../scenario.ts';
 import type { Scene } from '../scene.ts';
+import { demandOneCell } from '../two-clusters.ts';
 import { demandOnce, write } from './claims-ahead.ts';
 
 const ITEMS = 300;
 const CALL_MS = 3;
 const BLOCKED_MS = 1500;
+const RUN = { name: 'calls', params: {}, env: {}, bundles: { code: 'code' } };
 
 export const callStreams: Scenario = {
   name: 'call-streams',
   description:
     'quick calls stream to the executor, and yield to pauses, cancels and priorities, also behind one that blocks',
   proof: { mutants: ['streamed-claim-kept'], invariants: ['S124'] },
-  scenery: { nodes: 3, slots: 1, diskMeanMs: 5 },
+  scenery: { nodes: 3, slots: 1, diskMeanMs: 5, takeover: 'always' },
   play(scene) {
     for (const blocks of [false, true]) {
       pause(scene, blocks);
@@ -31,14 +33,15 @@ export const callStreams: Scenario = {
     }
     takeOver(scene);
     cancel(scene);
+    partition(scene);
     losses(scene);
   },
 };
 
-function calls(length: number): ModuleSpec[] {
+function calls(length: number, durationMs = CALL_MS): ModuleSpec[] {
   const values = Array.from({ length }, (_, at) => at);
   const foreach = { source: { type: 'list', values }, failFast: true, parallelMax: 0 } as const;
-  const behaviour = { kind: 'exact', durationMs: CALL_MS } as const;
+  const behaviour = { kind: 'exact', durationMs } as const;
   const sourceName = commandOf(behaviour);
   const action = { type: 'bundle', bundle: 'code', export: TASK_EXPORT, sourceName } as const;
   return modulesOf(1, behaviour, { action, foreach, timeoutMs: 2 * BLOCKED_MS });
@@ -52,8 +55,7 @@ function fill(scene: Scene, blocks = false): string {
   // A node that has just returned a claim gets no queue.
   scene.run(QUEUE_REST_MS);
   const before = executors.map(({ streams }) => streams.begun);
-  const spec = { name: 'calls', params: {}, env: {}, bundles: { code: 'code' } };
-  const key = scene.submitRun({ ...spec, modules: calls(ITEMS) });
+  const key = scene.submitRun({ ...RUN, modules: calls(ITEMS) });
   const isStreaming = (): boolean =>
     executors.every(({ streams }, at) => streams.begun > before[at]! + 10);
   scene.until('streams on all nodes', isStreaming, 10_000, 1);
@@ -106,6 +108,20 @@ function cancel(scene: Scene): void {
   const key = fill(scene, true);
   write(scene, { type: 'cancel', run: scene.runOf(key)!.number, reason: '' });
   demandNoStart(scene, key, 'its run was cancelled');
+}
+
+/** The node that takes over leaves its cell, and later the merged one, while its calls stream. */
+function partition(scene: Scene): void {
+  const [away] = scene.others(scene.leader);
+  scene.isolate(away!);
+  scene.run(5000);
+  scene.demandCell(away!);
+  const key = scene.submitRun({ ...RUN, modules: calls(ITEMS, 20) }, { node: away! });
+  scene.run(200);
+  scene.healAll();
+  demandOneCell(scene);
+  scene.demandSuccess(key, 60_000);
+  scene.run(10_000);
 }
 
 function losses(scene: Scene): void {

@@ -10,8 +10,15 @@ import type { CallStream, Executor } from '../../ports/executor.ts';
 
 /** The most calls that wait in one stream. */
 const STREAM_CALLS_MAX = 64;
+/** Streams grow by one call for each success up to this length, and by SLOW_GROWTH beyond it. */
+const SHORT_STREAM_CALLS = 8;
+const SLOW_GROWTH = 1 / 4;
 /** A stream holds at most this much measured work, so that no slot idles beside a long one. */
-const STREAM_MS_MAX = 25;
+const STREAM_MS_MAX = 50;
+/** The weight of the latest call in the average duration. On a busy host, any call may be slow. */
+const LATEST_WEIGHT = 1 / 16;
+/** A longer call counts as this long, so that the average soon recovers from it. */
+const MEASURED_MS_MAX = 8 * STREAM_MS_MAX;
 
 type Size = Pick<Requires, 'cpu' | 'memory'>;
 
@@ -37,10 +44,11 @@ export class CallStreams<Call> {
   /** The streams that take further calls. */
   readonly #open = new Set<Stream<Call>>();
   /**
-   * How many calls may wait in a stream. It grows by one with each quick success, so that no more
-   * calls are returned than have succeeded.
+   * How many calls may wait in a stream. It grows with each success, and is halved when calls are
+   * returned, so that far fewer calls are returned than run.
    */
   #depth = 0;
+  #averageMs = 0;
 
   constructor(executor: Executor) {
     this.#executor = executor;
@@ -82,8 +90,10 @@ export class CallStreams<Call> {
 
   /** Adjusts the length of streams to the outcome of a streamable call. */
   measure({ ok, durationMs }: Outcome): void {
-    const fitting = Math.floor(STREAM_MS_MAX / durationMs);
-    this.#depth = ok ? Math.min(this.#depth + 1, fitting, STREAM_CALLS_MAX) : 0;
+    this.#averageMs += (Math.min(durationMs, MEASURED_MS_MAX) - this.#averageMs) * LATEST_WEIGHT;
+    const fitting = Math.floor(STREAM_MS_MAX / this.#averageMs);
+    const growth = this.#depth < SHORT_STREAM_CALLS ? 1 : SLOW_GROWTH;
+    this.#depth = Math.min(this.#depth + (ok ? growth : 0), fitting, STREAM_CALLS_MAX);
   }
 
   closeAll(): void {
@@ -96,7 +106,6 @@ export class CallStreams<Call> {
     const stream = this.#streamOf.get(call);
     if (stream === undefined || !this.#open.delete(stream)) return;
     stream.port?.close();
-    // The call that stalls a stream reports its duration only later.
-    if (stream.calls.size > 1) this.#depth = 0;
+    if (stream.calls.size > 1) this.#depth = Math.floor(this.#depth / 2);
   }
 }

@@ -915,8 +915,8 @@ test('a stream holds one slot, and its calls count as queued until they begin', 
 test('the calls that a stream returns regain their places in the queue', () => {
   const fixture = withStream();
   for (const fence of [4, 5]) report(fixture, fence, 'returned');
-  for (const fence of [3, 4]) end(fixture, fence, { ...succeeded(), durationMs: 1000 });
-  assert.deepEqual([fixture.started, declinedBy(fixture)], [[1, 2, 3, 4, 5], []]);
+  end(fixture, 3);
+  assert.deepEqual([fixture.started, declinedBy(fixture)], [[1, 2, 3, 4], []]);
 });
 
 test('a recalled call is declined only once its stream has returned it', () => {
@@ -936,7 +936,10 @@ test('a new session waits until it is known which streamed calls have begun', ()
   report(fixture, 4, 'begun');
   report(fixture, 5, 'returned');
   const listed = fixture.take('sessionOpen').flatMap(({ running }) => running);
-  assert.deepEqual(listed.map(({ fence }) => fence).toSorted(), [1, 2, 3, 4]);
+  assert.deepEqual(
+    listed.map(({ fence }) => fence).toSorted((a, b) => a - b),
+    [1, 2, 3, 4],
+  );
 });
 
 test('a member waits briefly for its replica before it asks for the run of a queued claim', () => {

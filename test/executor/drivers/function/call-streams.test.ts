@@ -1,5 +1,7 @@
 /** The guarantees of `CallStream`, on real processes. */
 import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
@@ -207,6 +209,43 @@ test('a call that needs another process gets it in its turn [full]', { skip }, a
   assert.equal(pids[0], pid);
   assert.notEqual(pids[1], pid);
   assert.notEqual(pids[4], pids[3]);
+});
+
+test('a stream does not accumulate large inputs [full]', { skip }, async (t) => {
+  const { stream, release } = await lab(t);
+  const large = `// ${'x'.repeat(1_500_000)}`;
+  const { ends } = stream(['blockUntilReleased()', large, large, large]);
+  assert.deepEqual(await codesOf(ends.slice(1)), ['returned', 'returned', 'returned']);
+  release();
+  assert.deepEqual(await codesOf(ends.slice(0, 1)), ['ok']);
+});
+
+test('kill -9 of the node ends a stream and its process [full]', { skip }, async (t) => {
+  const journal = join(temporaryFolder(t), 'journal');
+  const calls = ['0', '0', 'blockUntilReleased()', '3'].map((code, name) => ({
+    journal,
+    name,
+    code,
+  }));
+  const init = { workDir: temporaryFolder(t), supervisorProgram: patientSupervisor(t) };
+  const program = `
+    import { bench } from '${import.meta.resolve('../../harness.ts')}';
+    import { taskCall } from '${import.meta.resolve('./task-calls.ts')}';
+    const [file, calls, init] = ${JSON.stringify([file, calls, init])};
+    const [warm, first, ...others] = calls.map((params) => taskCall(file, 'one', { params }));
+    const { executor, run } = bench({ after() {} }, init);
+    console.log((await run(warm)).values.pid + '');
+    run(first);
+    const stream = executor.openStream(first.fence);
+    for (const call of others) stream.add(call, { begun() {}, returned() {}, done() {} });`;
+  const node = spawn(process.execPath, ['--input-type=module', '-e', program]);
+  t.after(() => node.kill('SIGKILL'));
+  const pid = Number(String(await once(node.stdout, 'data')));
+  assert.ok(await until(() => readFileSync(journal, 'utf8').endsWith('2\n')));
+  assert.ok(lives(pid));
+  node.kill('SIGKILL');
+  assert.ok(await until(() => !lives(pid)));
+  assert.equal(readFileSync(journal, 'utf8'), '0\n1\n2\n');
 });
 
 test('kill -9 of the supervisor ends a stream and its process [full]', { skip }, async (t) => {

@@ -10,6 +10,8 @@ import type { PooledHost } from '../pooled-host.ts';
 
 /** A stream is closed if no call begins for this long, so that other slots can take its calls. */
 export const STALL_MS = 50;
+/** A stream is closed if the inputs of its waiting calls are longer, so that the node sends fewer. */
+const QUEUED_LENGTH_MAX = 4 * 1024 * 1024;
 /** A closed stream is remembered because of the calls that the node may still be sending. */
 const CLOSED_REMEMBERED_MAX = 4096;
 
@@ -41,7 +43,8 @@ export class CallStreams implements JobStreams {
     if (this.#closed.has(job.stream)) return job.withdraw();
     const stream = this.#streams.get(job.stream) ?? this.#open(job.stream);
     stream.queued.add(job);
-    this.#advanceSoon(stream);
+    if (isOverfull(stream)) this.close(stream.id);
+    else this.#advanceSoon(stream);
   }
 
   started(job: CallJob): void {
@@ -114,6 +117,12 @@ export class CallStreams implements JobStreams {
       next.begin();
     }
   }
+}
+
+function isOverfull({ queued }: Stream): boolean {
+  let length = 0;
+  for (const { context } of queued) length += context.length;
+  return length > QUEUED_LENGTH_MAX;
 }
 
 function hasCallsAhead({ host, queued: [next] }: Stream): boolean {
