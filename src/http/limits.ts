@@ -80,3 +80,6 @@ export const LOGIN_FAILURES_MAX = 10;
 export const LOGIN_WINDOW_MS = 60_000;
 /** The maximum number of addresses whose failed logins are counted. The oldest is dropped first. */
 export const LOGIN_ADDRESSES_MAX = 10_000;
+
+/** The most runs that one request to cancel or rerun can name. */
+export const RUNS_NAMED_MAX = 10_000;

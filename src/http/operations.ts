@@ -27,6 +27,7 @@ import { historyOperations } from '../features/history/http/routes.ts';
 import { keyOperations } from './routes/key.ts';
 import { linkOperations } from './routes/links.ts';
 import { logOperations } from './routes/logs.ts';
+import { manyRunsOperations } from './routes/many-runs.ts';
 import { metricsOperations } from './routes/metrics.ts';
 import { nodeOperations } from './routes/node.ts';
 import { placementOperations } from './routes/placement.ts';
@@ -51,6 +52,7 @@ export const operations = [
   ...sessionOperations,
   ...logOperations,
   ...runOperations,
+  ...manyRunsOperations,
   ...historyOperations,
   ...inScope((scope) => acceptUnread(scope, 'application/json'), submitOperations),
   ...batchOperations,

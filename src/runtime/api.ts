@@ -114,6 +114,8 @@ export interface NodeApi {
       readonly noCache?: boolean;
       /** Throws RUN_REPAIRED if the run or a rerun has succeeded, or if a rerun is unfinished. */
       readonly skipRepaired?: boolean;
+      /** Keeps the due time of a job that ended before it was due. */
+      readonly keepsDueTime?: boolean;
       readonly modules?: readonly string[];
       readonly requestKey?: string;
       readonly signal?: AbortSignal;

@@ -11,6 +11,7 @@ import { nodesApi } from './resources/nodes.ts';
 import { queueApi } from './resources/queue.ts';
 import { retentionApi } from './resources/retention.ts';
 import { runReadsApi } from './resources/run-reads.ts';
+import { runSelectionsApi } from './resources/run-selections.ts';
 import { runWritesApi } from './resources/run-writes.ts';
 import { secretsApi } from './resources/secrets.ts';
 import { streamsApi } from './resources/streams.ts';
@@ -27,6 +28,7 @@ function resources(runtime: NodeRuntime) {
     ...submissionsApi(client, runtime),
     ...deliveriesApi(client, runtime),
     ...runWritesApi(client),
+    ...runSelectionsApi(client),
     ...runReadsApi(client, runtime),
     ...historyApi(client),
     ...streamsApi(client, runtime),

@@ -5,6 +5,7 @@ import type { RuntimeNodeApi } from '../../src/runtime/node-api.ts';
 const METHODS = [
   'activeRuns',
   'cancelJobs',
+  'cancelRuns',
   'confirmDelivery',
   'deleteRows',
   'delivery',
@@ -23,6 +24,7 @@ const METHODS = [
   'reproduction',
   'resumeTask',
   'retention',
+  'selectRuns',
   'setFenceTimeout',
   'setRetention',
   'wakeNode',

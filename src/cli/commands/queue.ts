@@ -259,7 +259,7 @@ function describe(
     ],
     [
       'Runs',
-      `${queue.runs} active${queue.pausedRunsCount === 0 ? '' : `, ${queue.pausedRunsCount} of them paused: ${queue.pausedRuns.map(({ shortId }) => shortId).join(', ')}`}`,
+      `${queue.runs} active${queue.delayedJobs ? `, ${queue.delayedJobs} of them delayed jobs` : ''}${queue.pausedRunsCount === 0 ? '' : `, ${queue.pausedRunsCount} of them paused: ${queue.pausedRuns.map(({ shortId }) => shortId).join(', ')}`}`,
     ],
     [
       'Modules',

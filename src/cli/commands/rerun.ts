@@ -1,5 +1,4 @@
 /** `skein runs rerun RUN…`: submits finished runs again. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { GitFacts, Json } from '../../core/cell/spec/types.ts';
 import { isLatest } from '../../core/cell/state/accessors.ts';
 import { shellQuote } from '../../core/text/shell-quote.ts';
@@ -28,8 +27,6 @@ import { isSkeinError, usageError } from '../../errors.ts';
 import { withNamedRun } from '../client/names/named-run.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { SeveralRuns, type RunWrite } from './runs/several.ts';
-
-const FULL_CLUSTER_WAIT_MS = 1000;
 
 const options = {
   '--failed': 'Run only the modules that did not succeed, unless the run is already repaired',
@@ -75,7 +72,7 @@ export const rerun = defineCommand({
     ['Run again with a different parameter', 'skein runs rerun 7f01 -p crf=18'],
     [
       'Repair the failed jobs of a task, once each',
-      'skein runs list --name mail --phase failed --limit 100000 -o name | xargs -r skein runs rerun --failed --detach',
+      'skein runs list --name mail --state failed --limit 100000 -o name | xargs -r skein runs rerun --failed --detach',
     ],
   ],
   options,
@@ -95,20 +92,23 @@ export const rerun = defineCommand({
   },
 });
 
+function rerunBody(flags: RerunSession['flags']) {
+  return {
+    failedOnly: flags.failed === true,
+    ...(flags.keepFailed === true && { keepFailed: true }),
+    ...(flags.cache === false && { noCache: true }),
+    ...(flags.skipRepaired === true && { skipRepaired: true }),
+    ...(flags.module !== undefined && { modules: flags.module }),
+  };
+}
+
 /** Returns the new run or the earlier repair, or else the reason why no repair is needed. */
 async function submitRerun(
   { write, flags }: RerunSession,
   target: RunWrite,
   params?: Readonly<Record<string, Json>>,
 ): Promise<AcceptedJson | string> {
-  const body = {
-    failedOnly: flags.failed === true,
-    ...(flags.keepFailed === true && { keepFailed: true }),
-    ...(flags.cache === false && { noCache: true }),
-    ...(flags.skipRepaired === true && { skipRepaired: true }),
-    modules: flags.module,
-    params,
-  };
+  const body = { ...rerunBody(flags), params };
   try {
     return await write('POST /api/v1/runs/{run}:rerun', { ...target, body });
   } catch (error) {
@@ -167,7 +167,7 @@ async function repairOf(client: Client, run: string): Promise<string | undefined
 }
 
 async function rerunSeveral(session: RerunSession, names: readonly string[]): Promise<ExitCode> {
-  const { io, flags } = session;
+  const { io, write, flags } = session;
   // This refuses `--out`, which needs a run that is followed.
   await outputDirectory(io, flags);
   const isRepair = flags.skipRepaired === true || (flags.failed === true && !flags.module);
@@ -175,31 +175,18 @@ async function rerunSeveral(session: RerunSession, names: readonly string[]): Pr
   const several = new SeveralRuns(session, { skipsRemoved: isRepair });
   const found = await several.find(names, 'only');
   const runs = isRepair ? newestFailures(found) : found;
-  let started = 0;
-  let skipped = found.length - runs.length;
-  let hasWaited = false;
-  /** A large repair fills the cluster, which accepts more reruns as the earlier ones finish. */
-  const submitWhenAccepted = async (target: RunWrite): Promise<AcceptedJson | string> => {
-    for (;;) {
-      try {
-        return await submitRerun(session, target);
-      } catch (error) {
-        if (!isSkeinError(error, 'LIMIT_EXCEEDED')) throw error;
-        if (!hasWaited) line(io.stderr, `Waiting: ${oneLine(error.message)}.`);
-        hasWaited = true;
-        await sleep(FULL_CLUSTER_WAIT_MS);
-      }
-    }
-  };
-  await several.each(runs, async (target) => {
-    const accepted = await submitWhenAccepted(target);
-    if (typeof accepted === 'string' || accepted.repaired !== undefined) {
-      skipped += 1;
-      return;
-    }
-    started += 1;
+  const { results, skipped: repaired } = await several.apply(
+    runs,
+    ({ runs: ids, ...settings }) =>
+      write('POST /api/v1/runs:rerun', { ...settings, body: { runs: ids, ...rerunBody(flags) } }),
+    async (target) => {
+      const accepted = await submitRerun(session, target);
+      return typeof accepted === 'string' || accepted.repaired !== undefined ? undefined : accepted;
+    },
+  );
+  for (const accepted of results)
     printOne(io, flags.output, accepted, accepted.runId, () => accepted.runId);
-  });
+  const skipped = found.length - runs.length + repaired;
   if (several.removed > 0)
     line(
       io.stderr,
@@ -207,7 +194,7 @@ async function rerunSeveral(session: RerunSession, names: readonly string[]): Pr
     );
   if (isHumanReadable(flags.output)) {
     const others = skipped === 0 ? '' : `, and skipped ${formatCount(skipped, 'run')}`;
-    line(io.stderr, `Submitted ${formatCount(started, 'rerun')}${others}.`);
+    line(io.stderr, `Submitted ${formatCount(results.length, 'rerun')}${others}.`);
   }
   return several.exitCode;
 }

@@ -54,26 +54,34 @@ const cancel = defineCommand({
   examples: [
     ['Cancel a run and record why', 'skein runs cancel 7f01 --reason "wrong branch"'],
     [
-      'Cancel all running runs',
-      'skein runs list --phase running -o name | xargs -r skein runs cancel',
+      'Cancel the delayed jobs of a task',
+      'skein runs list --name mail --state delayed -o name | xargs -r skein runs cancel',
     ],
   ],
   options: { ...writeOptions, '--reason <text>': 'Record a reason for the cancellation' },
   async run({ io, client, write, flags, print }, names) {
-    const cancelOne = async (target: RunWrite): Promise<void> => {
-      const body = { reason: flags.reason };
-      const summary = await write('POST /api/v1/runs/{run}:cancel', { ...target, body });
+    const { reason } = flags;
+    const cancelOne = (target: RunWrite): Promise<RunSummaryJson> =>
+      write('POST /api/v1/runs/{run}:cancel', { ...target, body: { reason } });
+    const report = (summary: RunSummaryJson): void =>
       print(summary, summary.runId, () =>
         summary.finishedAt === null
           ? `${label(summary)} is cancelled and is cleaning up; cancel it again${flags.requestKey === undefined ? '' : ' with a new request key'} to stop the clean-up`
           : `${label(summary)} is ${summary.phase}`,
       );
-    };
     const session = { io, client, flags };
     if (names.length === 1)
-      return withNamedRun(session, names[0]!, 'unfinished', (run) => cancelOne({ run }));
+      return report(
+        await withNamedRun(session, names[0]!, 'unfinished', (run) => cancelOne({ run })),
+      );
     const several = new SeveralRuns(session);
-    await several.each(await several.find(names, 'unfinished'), cancelOne);
+    const { results } = await several.apply(
+      await several.find(names, 'unfinished'),
+      ({ runs, ...options }) =>
+        write('POST /api/v1/runs:cancel', { ...options, body: { runs, reason } }),
+      cancelOne,
+    );
+    for (const summary of results) report(summary);
     return several.exitCode;
   },
 });

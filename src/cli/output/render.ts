@@ -20,6 +20,8 @@ import { beginsAs, valuesIn, warningIn } from '../../core/cell/spec/sentences.ts
 import { canResumeJob } from '../client/is-job.ts';
 import { runTitle } from '../../core/text/run-title.ts';
 import { REDEPLOY_TASKS, updateTriggerCommand } from '../../core/text/trigger-command.ts';
+import { capitalized } from '../../core/text/phrase.ts';
+import { bulkActionOf, type RunState } from '../../core/text/run-states.ts';
 
 export type Paint = (colour: Colour, text: string) => string;
 
@@ -194,6 +196,11 @@ export function usageBlock(
   return [['Resources', ...firstLines(lines, ADVICE_SHOWN_MAX, { indent: '   ' })].join('\n')];
 }
 
+/** A finished run keeps the word for its phase. */
+function stateText(state: RunState, phaseWord: string): string {
+  return bulkActionOf[state] === 'cancel' ? capitalized(state) : `${phaseWord} (${state})`;
+}
+
 const words: { readonly [phase in RunJson['phase']]: string } = {
   succeeded: 'Succeeded',
   failed: 'Failed',
@@ -234,7 +241,7 @@ export function summaryBlock(
   const cached = run.moduleList.filter((module) => module.phase === 'cached' && isCounted(module));
   const lines = [
     'Pipeline Summary',
-    `   Status: ${paint(colour, words[run.phase])}`,
+    `   Status: ${paint(colour, run.state === undefined ? words[run.phase] : stateText(run.state, words[run.phase]))}`,
     `   Duration: ${clockDuration(durationOf(run, now))}`,
     `   Modules: ${countsText(run.modules, cached.length)}`,
   ];

@@ -54,6 +54,7 @@ import { triggerRules } from '../../features/triggers/core/rules.ts';
 import { streamRules } from './rules/streams/commands.ts';
 import { applyPromoted, backlogRules } from './rules/backlog/promote.ts';
 import { cancelJobs } from './rules/backlog/cancel.ts';
+import { cancelRuns } from './rules/backlog/cancel-runs.ts';
 import { markEarlierFailures } from './rules/failed-jobs.ts';
 import { applyEach } from './batches/apply.ts';
 import { submitsOf } from './batches/commands.ts';
@@ -156,6 +157,7 @@ const rules: { readonly [Type in Founded]: Rule<Type> } = {
   ...pauseRules,
   ...backlogRules,
   cancelJobs,
+  cancelRuns,
   ...rowRules,
   ...uploadRules,
   ...streamRules,

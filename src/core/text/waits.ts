@@ -1,4 +1,4 @@
-/** The words for waiting runs, failing schedules and reruns that the command line and the web UI share. */
+/** The words for waiting runs and failing schedules that the command line and the web UI share. */
 
 /** One request may ask why this many runs wait. Their IDs have to fit into a URL. */
 export const RUNS_ASKED_MAX = 100;
@@ -17,9 +17,4 @@ export function waitsByRun<Group extends { readonly runs: readonly { readonly ru
 /** Describes a schedule whose latest runs failed. The text follows its name. */
 export function failingText({ count }: { readonly count: number }): string {
   return count === 1 ? 'its last run failed' : `its last ${count} runs failed`;
-}
-
-/** Says what has become of a failure that was rerun. Lists show it beside the run's phase. */
-export function repairText({ hasSucceeded }: { readonly hasSucceeded: boolean }): string {
-  return hasSucceeded ? 'rerun succeeded' : 'rerun in progress';
 }

@@ -2,7 +2,7 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import * as z from 'zod';
 import type { RunId } from '../../core/lib/ids.ts';
-import { isSkeinError, SkeinError } from '../../errors.ts';
+import { SkeinError } from '../../errors.ts';
 import type { NodeApi, ReadOptions, SubmitAnswer } from '../../runtime/api.ts';
 import { sendLarge } from '../server/large-json.ts';
 import * as queue from '../views/queue.ts';
@@ -26,17 +26,9 @@ import * as eventView from '../views/events.ts';
 import { runResultsSchema } from '../views/results.ts';
 import * as runView from '../views/runs.ts';
 import { warningShape } from '../views/common.ts';
-import { orPlainNumbers } from '../../pipeline/params/plain-numbers.ts';
-import { readSubmission } from '../submissions/read.ts';
-import { rerunSubmission } from '../../io/submissions/run-origin.ts';
-import { plainParamsOf } from '../server/json-body.ts';
 import { operation } from '../server/operation.ts';
 import { type View, declaredFields } from '../../api/view.ts';
-import { hasSameModules, outdatedRun } from '../../io/submissions/share-reruns.ts';
-import { decodeSpec } from '../../protocol/spec-codec.ts';
-import { withLimitsOf } from '../../pipeline/jobs/with-job-options.ts';
-import { submittedTaskOf } from '../../core/cell/spec/submitted-task.ts';
-import type { RunSpec } from '../../core/cell/spec/types.ts';
+import { rerunRun } from '../submissions/rerun.ts';
 
 const cancelledSchema = z
   .strictObject({ ...runView.runSummaryShape, ...warningShape })
@@ -122,55 +114,8 @@ export const runOperations = [
     body: rerunBodySchema,
     answer: runView.acceptedSchema,
     status: 202,
-    handle: async (services, { params: { run }, body, request, write, reply }) => {
-      const { params, skipRepaired = false, ...options } = body ?? {};
-      if (skipRepaired && params !== undefined)
-        throw new SkeinError(
-          'REQUEST_INVALID',
-          '`params` cannot be combined with `skipRepaired`, because a run with other parameters repairs nothing',
-        );
-      const submission = { ...write, by: callerOf(request).actor };
-      const outdated = params
-        ? undefined
-        : await outdatedRun(run, {
-            api: services.api,
-            shares: services.blobs.shares,
-            requestKey: write.requestKey,
-          });
-      if (params === undefined && outdated === undefined) {
-        const given = { ...options, ...(skipRepaired && { skipRepaired }), ...submission };
-        try {
-          return accepted(reply, await services.api.rerun(run, given));
-        } catch (error) {
-          if (skipRepaired || !isSkeinError(error, 'RUN_REPAIRED')) throw error;
-          // Asking again starts nothing, and gives the repair that there is.
-          const { repair } = await services.api.summary(run, { consistency: 'strong' });
-          if (repair === undefined) throw error;
-          const runId = repair.runId as SubmitAnswer['runId'];
-          const answer = { runId, requestKey: write.requestKey ?? '', duplicate: true };
-          return { ...accepted(reply, answer), repaired: error.message };
-        }
-      }
-      const isPartial = options.failedOnly === true || (options.modules ?? []).length > 0;
-      if (outdated && (isPartial || skipRepaired || outdated.spec.origin === undefined))
-        throw outdated.refusal;
-      if (isPartial)
-        throw new SkeinError(
-          'REQUEST_INVALID',
-          '`params` cannot be combined with `failedOnly` or `modules`, because no results can be reused with different parameters',
-        );
-      const spec = await orPlainNumbers(params ?? {}, plainParamsOf(request), async (given) =>
-        readSubmission(
-          await rerunSubmission(services.api, services.blobs, run, given, options),
-          services,
-        ),
-      );
-      const decoded = (): RunSpec => ('bytes' in spec ? decodeSpec(spec.bytes) : spec);
-      if (outdated && !hasSameModules(outdated.spec, decoded())) throw outdated.refusal;
-      const task = submittedTaskOf(outdated?.spec ?? (await services.api.spec(run)));
-      const again = task === undefined ? spec : withLimitsOf(task, decoded());
-      return accepted(reply, await services.api.submit(again, submission));
-    },
+    handle: async (services, { params: { run }, body, request, write, reply }) =>
+      accepted(reply, await rerunRun(services, request, run, body ?? {}, write)),
   }),
   operation('DELETE /api/v1/runs/{run}', {
     summary: 'Delete a finished run from all nodes',
@@ -320,7 +265,8 @@ async function listRuns(
   query: z.infer<typeof runsQuerySchema>,
   triggers: readonly string[] | undefined,
 ): Promise<View<typeof runListSchema>> {
-  const { limit, cursor, phase, status, name, find, trigger, since, group, consistency } = query;
+  const { limit, cursor, phase, state, status, name, find, trigger, since, group, consistency } =
+    query;
   const { findGit, branch, tag, commit } = query;
   const byName = group === 'name';
   if (byName && cursor !== undefined)
@@ -328,11 +274,12 @@ async function listRuns(
       'REQUEST_INVALID',
       'group cannot be combined with cursor: groups are returned in one page, up to limit',
     );
-  const { count, phases, runs, next, groupsCount, groups } = await api.runList({
+  const { count, phases, states, asOf, runs, next, groupsCount, groups } = await api.runList({
     limit,
     byName,
     ...(cursor !== undefined && { after: cursor as RunId }),
     ...(phase !== undefined && { phase }),
+    ...(state !== undefined && { state }),
     ...(status !== undefined && { status }),
     ...(name !== undefined && { name }),
     ...(find !== undefined && { find }),
@@ -346,6 +293,8 @@ async function listRuns(
   return {
     count,
     phases,
+    ...(states && { states }),
+    ...(asOf !== undefined && { asOf }),
     runs: runs.map((run) => declaredFields(runView.runSummarySchema, run)),
     nextCursor: next === '' ? null : next,
     ...(byName && { groupsCount, groups }),

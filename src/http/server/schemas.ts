@@ -37,7 +37,7 @@ import {
   PAGE_LIMIT_MAX,
   RERUN_MODULES_MAX,
 } from '../limits.ts';
-import { runPhase, status } from '../views/runs.ts';
+import { runPhase, runState, status } from '../views/runs.ts';
 import { bundleHashOf, codeNamesOf } from '../../records/actions.ts';
 import { stepsAction } from '../../records/steps.ts';
 import { workerAction } from '../../records/http-workers.ts';
@@ -444,6 +444,7 @@ export const runsQuerySchema = z.strictObject({
     .optional()
     .meta({ description: '`nextCursor` of the previous page' }),
   phase: runPhase.optional(),
+  state: runState.optional(),
   name: z
     .string()
     .min(1)
@@ -452,7 +453,7 @@ export const runsQuerySchema = z.strictObject({
     .meta({ description: 'Pipeline name; `*` matches any characters' }),
   find: z.string().min(1).max(NAME_LENGTH_MAX).optional().meta({
     description:
-      'Part of the name or `command` (case-insensitive), a prefix of the run ID, or `key=value` to search `paramSummary`',
+      'Part of the name, `command`, error or input (case-insensitive), a prefix of the run ID, the key or `unique` value of a job, or `key=value` for a whole parameter or input field',
   }),
   findGit: z.enum(['true', 'false']).optional().meta({
     description: 'Let `find` also match part of the branch or tag, or a prefix of the commit ID',

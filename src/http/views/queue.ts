@@ -170,6 +170,9 @@ export const activeRunsSchema = z
 const queueShape = {
   paused: pauseSchema,
   runs: count,
+  delayedJobs: count
+    .exactOptional()
+    .meta({ description: 'Jobs whose `delay` has not ended, if any. `modules` leaves them out' }),
   pausedRunsCount: count,
   pausedRuns: z.array(
     z.strictObject({ ...ofRun, name: z.string(), command: execCommand, paused: pauseSchema }),

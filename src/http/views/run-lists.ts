@@ -1,6 +1,6 @@
 /** Response schemas for lists of runs. */
 import * as z from 'zod';
-import { runPhase, runSummarySchema } from './runs.ts';
+import { runPhase, runState, runSummarySchema } from './runs.ts';
 import { count, time } from './common.ts';
 
 const groupSchema = z.strictObject({
@@ -30,7 +30,14 @@ export const runListSchema = z
   .strictObject({
     count: count.meta({ description: 'Total across all pages' }),
     phases: z.record(runPhase, count).meta({
-      description: 'Number of runs in each phase, ignoring the `phase` and `status` filters',
+      description:
+        'Number of runs in each phase, ignoring the `phase`, `state` and `status` filters',
+    }),
+    states: z.partialRecord(runState, count).exactOptional().meta({
+      description: 'The same for each state that has runs',
+    }),
+    asOf: z.string().exactOptional().meta({
+      description: 'Pass this to `POST /api/v1/runs:cancel` or `:rerun` to act on the counted runs',
     }),
     runs: z.array(runSummarySchema),
     nextCursor: z.string().nullable(),

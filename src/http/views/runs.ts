@@ -18,6 +18,7 @@ import { presenter, declaredFields } from '../../api/view.ts';
 import { runPhases } from '../../core/cell/spec/events.ts';
 import { executionEnds } from '../../core/cell/state/state.ts';
 import type { LazyRunView } from '../../runtime/client/views/views.ts';
+import { runStates } from '../../core/text/run-states.ts';
 
 const approvers = z
   .array(z.string())
@@ -26,6 +27,10 @@ const approvers = z
 
 export const status = z.enum(['pending', 'running', 'completed', 'failed']);
 export const runPhase = z.enum(runPhases);
+export const runState = z.enum(runStates).meta({
+  description:
+    'Refines the phase. An unfinished job is `executing`, `ready` or `delayed`. A failure is `repaired` once a rerun has succeeded, and `rerun` if a newer attempt stands for it. `replaced` means cancelled in favour of another run',
+});
 export const modulePhase = z.enum([
   'waiting',
   'ready',
@@ -54,6 +59,8 @@ export const runSummaryShape = {
     .meta({ description: 'True if `skein exec` submitted the run from a terminal' }),
   streams,
   phase: runPhase,
+  state: runState.exactOptional().meta({ description: 'Absent if it equals `phase`' }),
+  dueAt: time.exactOptional().meta({ description: 'When a `delayed` job is due' }),
   status,
   submittedAt: time,
   startedAt: time,

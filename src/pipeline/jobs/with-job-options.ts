@@ -1,9 +1,8 @@
 /** Applies the options of a job to its compiled run: in the client for `submit`, in a node for `trigger`. */
-import { withJobSettings, withLimits } from '../../core/cell/spec/job-settings.ts';
+import { jobOptionDigest, withJobSettings, withLimits } from '../../core/cell/spec/job-settings.ts';
 import { modulePolicy } from '../../core/cell/spec/policy.ts';
 import { submittedTaskOf } from '../../core/cell/spec/submitted-task.ts';
 import type { Limit, ModuleSpec, RunSpec } from '../../core/cell/spec/types.ts';
-import { Hasher } from '../../core/lib/hash.ts';
 import { formatDuration } from '../../core/text/duration.ts';
 import { optionError } from '../../errors.ts';
 import type { JobSettings } from '../../records/automation/job-settings.ts';
@@ -35,7 +34,7 @@ export function jobSettingsOf(
   checkTakesOptions(spec, options);
   const { delay, debounce, unique, mutex, limit } = options;
   const digestOf = (value: string): string =>
-    new Hasher().text(submittedTaskOf(spec)!.action.sourceName).text(name).text(value).hex();
+    jobOptionDigest(submittedTaskOf(spec)!.action.sourceName, name, value);
   const limits = [
     mutex === undefined ? [] : { key: mutex, max: 1 },
     limit ? limitOf(limit) : [],

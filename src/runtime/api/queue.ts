@@ -164,6 +164,8 @@ export interface QueueView {
   readonly paused: Pause | null;
   /** The number of unfinished runs. */
   readonly runs: number;
+  /** The number of jobs whose `delay` has not ended. `modules` leaves them out. */
+  readonly delayedJobs?: number;
   readonly pausedRunsCount: number;
   /** The oldest paused runs, oldest first. `pausedRunsCount` is the total. */
   readonly pausedRuns: readonly PausedRun[];

@@ -18,6 +18,7 @@ import type {
 import type { ReadOptions } from './requests.ts';
 import type { ModuleCounts } from '../../core/lib/module-counts.ts';
 import type { PinnedPackages } from '../../core/cell/images/package-pins.ts';
+import type { RunState } from '../../core/text/run-states.ts';
 
 /** The phase of a run or module, simplified to four common values. */
 export type Status = 'pending' | 'running' | 'completed' | 'failed';
@@ -41,6 +42,10 @@ export interface RunSummary {
   /** True if the run does not fit on the nodes, which keep an item's files only until it is delivered. */
   readonly streams?: boolean;
   readonly phase: RunPhase;
+  /** The state that lists show, such as `delayed` or `repaired`. Absent if it equals `phase`. */
+  readonly state?: RunState;
+  /** When a `delayed` job is due, in Unix milliseconds. */
+  readonly dueAt?: number;
   readonly status: Status;
   /** When the run was submitted, in Unix milliseconds. */
   readonly submittedAt: number;
@@ -123,6 +128,7 @@ export interface RunListOptions extends ReadOptions {
    */
   readonly after?: RunId | '';
   readonly phase?: RunPhase;
+  readonly state?: RunState;
   readonly status?: Status;
   /**
    * Filters by pipeline name; `*` matches any characters.
@@ -130,8 +136,8 @@ export interface RunListOptions extends ReadOptions {
    */
   readonly name?: string;
   /**
-   * Filters by a case-insensitive substring of the name, or by a prefix of the run ID. Text that
-   * contains `=` is also searched for in `paramSummary`.
+   * Filters by a case-insensitive substring of the name, error or job's input, by a prefix of the run
+   * ID, or by a job's key or `unique` value. `key=value` matches a whole parameter or input field.
    * @default any
    */
   readonly find?: string;
@@ -178,6 +184,10 @@ export interface RunList {
   readonly count: number;
   /** The number of matching runs in each phase, ignoring the phase filter. */
   readonly phases: { readonly [phase in RunPhase]: number };
+  /** The same for each state that has runs. A node of version 0.7.0 omits it. */
+  readonly states?: { readonly [state in RunState]?: number };
+  /** Identifies the moment and the count of this list, for an action on its runs. */
+  readonly asOf?: string;
   /** One page of runs; empty if the runs are grouped by name. */
   readonly runs: readonly RunSummary[];
   /** The last run of this page if more pages follow; otherwise ''. */

@@ -14,6 +14,7 @@ import type {
 import { type ClusterClient, type Resource, STRONG } from '../client/cluster-client.ts';
 import { writeId } from '../client/write-ids.ts';
 import { waitingForLeader } from '../client/views/active-runs.ts';
+import { withoutLeader } from '../client/views/explanations.ts';
 
 export function queueApi(client: ClusterClient) {
   const queue: NodeApi['queue'] = (options) =>
@@ -100,7 +101,8 @@ export function queueApi(client: ClusterClient) {
     },
 
     async explainQueue(signal) {
-      return (await client.readFromLeader('explainQueue', null, signal)).answer;
+      const { answer, led } = await client.readFromLeader('explainQueue', null, signal);
+      return led ? answer : { ...answer, groups: answer.groups.map(withoutLeader) };
     },
   } satisfies Resource;
 }

@@ -66,8 +66,8 @@ export function runReadsApi(client: ClusterClient, runtime: NodeRuntime) {
           { limit: 0, phase: '', list },
           options,
         )) as RunList;
-        // A node of level 10 ignores `triggers`, and so does not repeat them in its answer.
-        if (list.triggers === undefined || 'triggers' in found) return found;
+        // A node of level 10 ignores `triggers` and `state`, and its answer has no `states`.
+        if ((list.triggers ?? list.state) === undefined || found.states !== undefined) return found;
       }
       // The query has no filter for Git facts, so this node applies the filters.
       const all = (await client.read('runs', { limit: 0, phase: '' }, options)) as RunSummary[];

@@ -106,6 +106,7 @@ export function submissionsApi(client: ClusterClient, runtime: NodeRuntime) {
               ...(keepFailed === true && { keepFailed }),
               ...(noCache === true && { noCache }),
               ...(options.skipRepaired === true && { skipRepaired: true }),
+              ...(options.keepsDueTime === true && { keepsDueTime: true }),
             },
             done,
             abandonment(options),

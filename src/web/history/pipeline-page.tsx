@@ -21,6 +21,8 @@ import { EXEC_NAME, figuresOf } from './history-model.ts';
 import { HistoryFilters, HistoryTable, HistoryWarnings, NoRuns } from './history-table.tsx';
 import { ModuleGrid } from './module-grid.tsx';
 import { useRunHistory, useTriggersOf } from './use-history.ts';
+import { PauseBanners } from '../overview/task-pauses.tsx';
+import { JobDialog } from '../schedules/job-dialog.tsx';
 
 /** The figures and the chart cover this many of the newest runs that match the filters. */
 const TREND_RUNS_MAX = 250;
@@ -71,6 +73,8 @@ function Pipeline({ name }: { name: string }) {
   const trend = longer.value?.runs ?? runs;
   const named = trend.flatMap(({ trigger }) => trigger?.name ?? []);
   const triggers = useTriggersOf(name, [query('trigger'), ...named]).value;
+  const tasks = triggers?.filter(({ isTask }) => isTask);
+  const task = tasks?.find((one) => one.name === query('trigger')) ?? tasks?.[0];
   const choices = optionsOf('trigger', [...named, ...(triggers ?? []).map((one) => one.name)]);
   return (
     <Page class="run-list pipeline-page">
@@ -92,6 +96,7 @@ function Pipeline({ name }: { name: string }) {
         </div>
       </header>
       {triggers !== undefined && triggers.length > 0 && <Triggers triggers={triggers} />}
+      <PauseBanners pipeline={name} />
       {triggers?.map((trigger) => (
         <TriggerProblems key={trigger.id} trigger={trigger} />
       ))}
@@ -120,7 +125,10 @@ function Pipeline({ name }: { name: string }) {
           <HistoryTable page={page!} />
         </>
       )}
-      {isStarting.value && (
+      {isStarting.value && task && (
+        <JobDialog trigger={task} onClose={() => (isStarting.value = false)} />
+      )}
+      {isStarting.value && !task && (
         <RunNowPart>
           {({ RunNow }) => (
             <RunNow

@@ -13,6 +13,7 @@ import { outlineOf, sectionToOpen, type LogOutline, type LogSection } from './lo
 import { logUrl, type LogSource } from './log-reader.ts';
 import { LogSearch } from './log-search.tsx';
 import { LogView } from './log-view.tsx';
+import { hasLiveTimes } from '../run/run-store.ts';
 
 const OUTLINE_EVERY_MS = 1000;
 /** A log without steps is polled less often once it has been polled this many times. */
@@ -197,7 +198,7 @@ function Step({
   const length = (): string => {
     if (end?.result === 'skipped') return 'Skipped';
     if (end?.durationMs !== undefined) return shortDuration(end.durationMs);
-    if (!isRunning || at === undefined) return '';
+    if (!isRunning || at === undefined || !hasLiveTimes.value) return '';
     return shortDuration(Math.max(1, Math.floor((now.value - Date.parse(at)) / 1000)) * 1000);
   };
   return (

@@ -8,6 +8,7 @@ import { query } from '../route.ts';
 import { Link } from '../ui/components.tsx';
 import { StatusIcon } from '../ui/icon.tsx';
 import { runTitle } from '../../core/text/run-title.ts';
+import { health } from '../shell/health-store.ts';
 
 const MODULES_SHOWN = 8;
 const POLL_MS = 2000;
@@ -39,9 +40,10 @@ export function NodeModules({ nodeId, onChange }: { nodeId: string; onChange: ()
             <bdi>{runTitle({ name: one.run, command: one.command })}</bdi> {one.shortId}
           </span>
           <span class="muted small num">
-            {shortDuration(
-              Math.max(1, Math.floor((now.value - Date.parse(one.startedAt!)) / 1000)) * 1000,
-            )}
+            {!health.value.isStale &&
+              shortDuration(
+                Math.max(1, Math.floor((now.value - Date.parse(one.startedAt!)) / 1000)) * 1000,
+              )}
           </span>
         </li>
       ))}

@@ -21,6 +21,7 @@ import type { AnswerOf } from '../api/api.ts';
 import { useQuery } from '../api/use-query.ts';
 import { neighbourText } from '../../core/text/neighbours.ts';
 import { failingText } from '../../core/text/waits.ts';
+import { ResumeButton, usePauses, useTasks, type TaskPause } from './task-pauses.tsx';
 
 const SHOWN = 5;
 const POLL_MS = 5000;
@@ -74,6 +75,7 @@ export function NeedsAttention({
   const ofSchedules = new Set(triggers.map(({ failing }) => failing?.runId));
   const problems = [
     ...pausedQueue(),
+    ...usePauses(useTasks()?.tasks).map(pausedTask),
     ...triggerProblems(),
     ...conditions(),
     ...fullDisks(),
@@ -131,6 +133,19 @@ function pausedQueue(): Problem[] {
       ),
     },
   ];
+}
+
+function pausedTask(pause: TaskPause): Problem {
+  return {
+    key: pause.title,
+    state: 'paused',
+    text: (
+      <>
+        {pause.title}. <span class="soft">{pause.text}</span>
+      </>
+    ),
+    actions: <ResumeButton pause={pause} />,
+  };
 }
 
 function triggerProblems(): Problem[] {

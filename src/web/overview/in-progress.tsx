@@ -9,7 +9,7 @@ import { Bar, countsOf, Link } from '../ui/components.tsx';
 import { when } from '../ui/format.ts';
 import { statuses, StatusIcon } from '../ui/icon.tsx';
 import { Card, Empty } from '../ui/layout.tsx';
-import { causeOf, elapsedMs, isIdle, queueReason, waitNote } from './run-facts.ts';
+import { causeOf, elapsedMs, queueReason, waitNote } from './run-facts.ts';
 import { RunLink, statusOf } from './run-link.tsx';
 import { useWaits } from '../api/use-waits.ts';
 import { finishedCount } from '../../core/lib/module-counts.ts';
@@ -34,8 +34,10 @@ export function InProgress({
     .toSorted((a, b) => Math.sign(b.modules.claimed) - Math.sign(a.modules.claimed))
     .slice(0, SHOWN);
   const listed = runs.filter((run) => shown.includes(run));
-  const reasons = useWaits(listed.filter(isIdle));
-  const estimated = listed.filter(({ modules }) => modules.claimed > 0).slice(0, ESTIMATED_MAX);
+  const reasons = useWaits(listed);
+  const estimated = listed
+    .filter(({ runId, modules }) => modules.claimed > 0 && !reasons.has(runId))
+    .slice(0, ESTIMATED_MAX);
   return (
     <Card
       title="In progress"
@@ -99,7 +101,7 @@ function progressText(run: RunSummaryJson, note: string, reason: string): string
   return [
     `${grouped(finishedCount(run.modules))} of ${grouped(total)} done`,
     failed > 0 && `${grouped(failed)} failed`,
-    claimed > 0 && `${grouped(claimed)} running`,
+    claimed > 0 && note === '' && `${grouped(claimed)} running`,
     approval ? `${approval.module} needs approval` : note || causeOf(run),
     ready > 0 && note === '' && `${grouped(ready)} queued${reason}`,
   ]
@@ -110,9 +112,10 @@ function progressText(run: RunSummaryJson, note: string, reason: string): string
 function timeText(run: RunSummaryJson, wait?: WaitingGroupJson): string {
   const since = run.approvals?.[0]?.since;
   if (since) return `Waiting ${roughDuration(now.value - Date.parse(since))}`;
-  return run.phase === 'running'
+  const status = statusOf(run, wait);
+  return status === 'running' || status === 'executing'
     ? shortDuration(elapsedMs(run, now.value))
-    : statuses[statusOf(run, wait)][2];
+    : statuses[status][2];
 }
 
 function Estimate({ run }: { run: RunSummaryJson }) {

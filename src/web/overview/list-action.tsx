@@ -1,126 +1,150 @@
-/** The button that reruns or cancels all runs of a filtered list. */
+/** The buttons that cancel or rerun the runs of a list, or those that the user has selected. */
 import { useSignal } from '@preact/signals';
-import { newestFailures } from '../../core/lib/newest-failures.ts';
 import { grouped, groupedCount } from '../../core/text/count.ts';
-import { PAGE_LIMIT_MAX } from '../../http/limits.ts';
+import {
+  bulkActionOf,
+  isActiveState,
+  shownState,
+  type BulkAction,
+  type RunState,
+} from '../../core/text/run-states.ts';
 import type { RunSummaryJson } from '../../http/views/runs.ts';
-import { ApiError, errorText, get, nodeNow, nonEmpty, type Fields } from '../api/api.ts';
+import { get, type Fields } from '../api/api.ts';
 import { write } from '../api/writes.tsx';
-import { Button } from '../ui/button.tsx';
+import { Button, Confirmation } from '../ui/button.tsx';
+import { statusOfState } from '../ui/components.tsx';
+import { statuses } from '../ui/icon.tsx';
 import { toast } from '../ui/toasts.tsx';
 
-type Filter = Fields<'GET', 'runs'>;
+type Target = Pick<Fields<'POST', 'runs:cancel'>['body'], 'runs' | 'filter' | 'asOf'>;
+export type ListFilter = NonNullable<Target['filter']>;
 
-interface Action {
-  readonly verb: string;
-  readonly pastTense: string;
-  readonly text: string;
-  readonly choose: (runs: readonly RunSummaryJson[]) => readonly RunSummaryJson[];
-  readonly perform: (run: string) => Promise<unknown>;
-  /** The error for a run that no longer needs the action. */
-  readonly skipCode: string;
+/** What a confirmation names. It never changes while its dialog is open. */
+interface Counted {
+  readonly action: BulkAction;
+  readonly target: Target;
+  /** The number of runs in each state. */
+  readonly counts: ReadonlyMap<RunState, number>;
 }
 
-const rerun: Action = {
-  verb: 'Rerun',
-  pastTense: 'Reran',
-  text: 'Only the modules that did not succeed run again. A run is skipped if its rerun has succeeded or is unfinished.',
-  choose: (runs) => newestFailures(runs.filter(({ repair }) => repair === undefined)),
-  perform: (run) =>
-    write('runs/{run}:rerun', { run, body: { failedOnly: true, skipRepaired: true } }),
-  skipCode: 'RUN_REPAIRED',
-};
+const words = {
+  cancel: { verb: 'Cancel', past: 'Cancelled', skipped: 'had started or changed meanwhile' },
+  rerun: { verb: 'Rerun', past: 'Reran', skipped: 'no longer needed it' },
+} satisfies Record<BulkAction, object>;
 
-const cancel: Action = {
-  verb: 'Cancel',
-  pastTense: 'Cancelled',
-  text: 'Running modules are stopped, and clean-up modules still run. A run that is already cleaning up after a cancel stops its clean-up.',
-  choose: (runs) => runs,
-  perform: (run) => write('runs/{run}:cancel', { run }),
-  skipCode: 'RUN_FINAL',
-};
-
-const actions = new Map([
-  ['failed', rerun],
-  ['cancelled', rerun],
-  ['queued', cancel],
-  ['running', cancel],
-  ['paused', cancel],
-]);
-
-interface Props {
-  readonly filter: Filter;
-  readonly periodMs: number;
-  /** The number of runs that match the filter. */
-  readonly count: number;
-}
-
-/** Shows nothing until the list is filtered by a phase. */
-export function ListAction({ filter, periodMs, count }: Props) {
-  const progress = useSignal('');
-  const action = actions.get(filter.phase ?? '');
-  if (action === undefined || count === 0) return null;
-  const label = `${action.verb} ${groupedCount(count, 'run')}`;
-  const start = async (): Promise<void> => {
-    const since = periodMs > 0 ? new Date(nodeNow() - periodMs).toISOString() : undefined;
-    try {
-      const runs = await allRuns(nonEmpty({ ...filter, since }));
-      await applyTo(runs, action, (text) => (progress.value = text));
-    } finally {
-      progress.value = '';
-    }
+/**
+ * Shows nothing until the list is filtered by a state.
+ * @param filter Returns the filters of the page, with the start of its time range as of now.
+ */
+export function ListAction({ filter, count }: { filter: () => ListFilter; count: number }) {
+  const { state } = filter();
+  const action = state && bulkActionOf[state];
+  // The list on the screen may still be that of the previous filter, so the runs are counted again.
+  const countAgain = async (): Promise<Counted | undefined> => {
+    const current = filter();
+    const list = await get('runs', { ...current, limit: 1, consistency: 'strong' });
+    if (list.count === 0) return void toast('No runs match the filters any more.');
+    const counts = new Map([[state!, list.count]]);
+    return { action: action!, counts, target: { filter: current, asOf: list.asOf ?? '' } };
   };
+  return <ActionButton action={action} count={count} noun="run" onCount={countAgain} />;
+}
+
+/** @param asOf The `asOf` of the list that shows the runs. */
+export function SelectionActions(props: {
+  runs: readonly RunSummaryJson[];
+  asOf: string;
+  onDone: () => void;
+}) {
+  const { asOf, onDone } = props;
+  return (['cancel', 'rerun'] as const).map((action) => {
+    const runs = props.runs.filter((run) => bulkActionOf[shownState(run)] === action);
+    const onCount = async (): Promise<Counted> => ({
+      action,
+      counts: new Map(
+        Array.from(Map.groupBy(runs, shownState), ([state, all]) => [state, all.length]),
+      ),
+      target: { runs: runs.map(({ runId }) => runId), asOf },
+    });
+    return (
+      <ActionButton
+        key={action}
+        {...{ action, onCount, onDone }}
+        count={runs.length}
+        noun="selected run"
+      />
+    );
+  });
+}
+
+function ActionButton(props: {
+  action: BulkAction | undefined;
+  count: number;
+  noun: string;
+  onCount: () => Promise<Counted | undefined>;
+  onDone?: () => void;
+}) {
+  const { action, count, noun, onCount, onDone } = props;
+  const counted = useSignal<Counted | undefined>(undefined);
+  const asked = counted.value;
   return (
-    <Button
-      class={action === cancel ? 'danger' : ''}
-      role="runner"
-      confirm={{
-        title: `${label}?`,
-        text: `This applies to all runs that match the filters, on every page. ${action.text} Keep this tab open until it is done.`,
-        action: label,
-      }}
-      onClick={start}
-    >
-      {progress.value || `${label}…`}
-    </Button>
+    <>
+      {action !== undefined && count > 0 && (
+        <Button
+          class={action === 'cancel' ? 'danger' : ''}
+          role="runner"
+          onClick={async () => (counted.value = await onCount())}
+        >
+          {words[action].verb} {groupedCount(count, noun)}…
+        </Button>
+      )}
+      {asked && (
+        <Confirmation
+          title={`${labelOf(asked)}?`}
+          text={consequencesOf(asked)}
+          action={labelOf(asked)}
+          isDangerous={asked.action === 'cancel'}
+          onClose={() => (counted.value = undefined)}
+          onConfirm={() => perform(asked).then(onDone)}
+        />
+      )}
+    </>
   );
 }
 
-async function allRuns(filter: Filter): Promise<RunSummaryJson[]> {
-  const runs: RunSummaryJson[] = [];
-  let cursor: string | undefined;
-  do {
-    const page = await get('runs', nonEmpty({ ...filter, cursor, limit: PAGE_LIMIT_MAX }));
-    runs.push(...page.runs);
-    cursor = page.nextCursor ?? undefined;
-  } while (cursor !== undefined);
-  return runs;
+function labelOf({ action, counts }: Counted): string {
+  const total = [...counts.values()].reduce((sum, count) => sum + count, 0);
+  return `${words[action].verb} ${groupedCount(total, 'run')}`;
 }
 
-async function applyTo(
-  listed: readonly RunSummaryJson[],
-  action: Action,
-  showProgress: (text: string) => void,
-): Promise<void> {
-  const runs = action.choose(listed);
-  const refusals: string[] = [];
-  let done = 0;
-  for (const [at, { runId }] of runs.entries()) {
-    showProgress(`${grouped(at)} of ${grouped(runs.length)} done`);
-    try {
-      await action.perform(runId);
-      done += 1;
-    } catch (error) {
-      const isAboutRun = error instanceof ApiError && error.code?.startsWith('RUN_') === true;
-      if (!isAboutRun) {
-        const stop = `${action.pastTense} ${groupedCount(done, 'run')}, and then stopped`;
-        return toast(`${stop}: ${errorText(error)}`, 'failed');
-      }
-      if (error.code !== action.skipCode) refusals.push(errorText(error));
-    }
-  }
-  const skipped = listed.length - done - refusals.length;
-  const summary = `${action.pastTense} ${groupedCount(done, 'run')}${skipped > 0 ? `, and skipped ${grouped(skipped)}` : ''}.`;
-  if (refusals.length === 0) toast(summary);
-  else toast(`${summary} ${grouped(refusals.length)} refused, such as: ${refusals[0]}`, 'failed');
+function consequencesOf({ action, counts, target }: Counted): string {
+  const states = [...counts.keys()];
+  const listed = Array.from(
+    counts,
+    ([state, count]) => `${grouped(count)} ${statuses[statusOfState(state)][2].toLowerCase()}`,
+  );
+  return [
+    `${listed.join(', ')}${target.filter ? ', on all pages of this list' : ''}.`,
+    action === 'rerun' &&
+      'Only the modules that did not succeed run again. A job that is not due yet keeps its time.',
+    states.some(isActiveState) && 'Running modules are stopped, and clean-up modules still run.',
+    action === 'cancel' &&
+      !states.every(isActiveState) &&
+      'A waiting run that starts in the meantime continues.',
+    'Newer runs are not affected. The node finishes this even if you close the page.',
+  ]
+    .filter(Boolean)
+    .join(' ');
+}
+
+async function perform({ action, target }: Counted): Promise<void> {
+  const { done, skipped, refused, refusals } = await (action === 'cancel'
+    ? write('runs:cancel', { body: target })
+    : write('runs:rerun', { body: { ...target, failedOnly: true } }));
+  const { past, skipped: why } = words[action];
+  const others = skipped > 0 ? `, and left ${grouped(skipped)} that ${why}` : '';
+  const summary = `${past} ${groupedCount(done, 'run')}${others}.`;
+  if (refused > 0)
+    toast(`${summary} ${grouped(refused)} refused, such as: ${refusals[0]!.message}`, 'failed');
+  else toast(summary, skipped > 0 ? 'warning' : 'succeeded');
 }

@@ -8,7 +8,7 @@ import { Button } from '../ui/button.tsx';
 import { hasScope } from '../api/viewer.ts';
 import { Link, stateOfRun } from '../ui/components.tsx';
 import { when } from '../ui/format.ts';
-import { StatusIcon } from '../ui/icon.tsx';
+import { statuses, StatusIcon } from '../ui/icon.tsx';
 import { Card, Page, PageHeader } from '../ui/layout.tsx';
 import { lazy } from '../ui/lazy.tsx';
 import { Approvals } from './approvals.tsx';
@@ -170,7 +170,7 @@ function RecentlyFinished({ runs: finished }: { runs: readonly RunSummaryJson[] 
                   ? shortDuration(elapsedMs(run, 0))
                   : run.phase === 'failed'
                     ? causeOf(run)
-                    : 'Cancelled'}
+                    : statuses[stateOfRun(run)][2]}
               </span>
               <span class="muted small num">{when(run.finishedAt, now.value)}</span>
             </li>

@@ -4,6 +4,7 @@ import { roughDuration } from '../../core/text/duration.ts';
 import type { QueueExplanationJson, QueueJson } from '../../http/views/queue.ts';
 import { when } from '../ui/format.ts';
 import { needsOfflineNode } from './run-facts.ts';
+import { DELAY_MODULE } from '../../core/cell/spec/task-modules.ts';
 
 type Group = QueueExplanationJson['groups'][number];
 type Reason = NonNullable<Group['reasons']>[number];
@@ -12,7 +13,7 @@ export type WaitingRun = NonNullable<QueueJson['waitingRuns']>[number];
 const titles: Partial<Record<Reason['code'], string>> = {
   retry: 'Waiting to retry',
   'queue-paused': 'The queue is paused',
-  'task-paused': 'The task is paused',
+  'task-paused': 'The jobs of the task are paused',
   'run-paused': 'The run is paused',
   parallel: 'Limited by max-parallel',
   apart: 'Held because the cluster was split',
@@ -46,6 +47,7 @@ export function waitingText({ waits, wait, behind }: WaitingRun, now: number): s
     return `Starts after run ${behind.shortId} of the ${place} ${behind.name}`;
   }
   if (wait === undefined) return sentence(waits);
+  if (wait.module === DELAY_MODULE) return `Delayed until ${when(wait.elapsesAt, now)}`;
   const { kind, module, event, message, elapsesAt, expiresAt, count } = wait;
   const what = {
     approval: 'needs approval',

@@ -133,12 +133,13 @@ function PausedBanner({ paused }: { paused: NonNullable<QueueJson['paused']> }) 
   );
 }
 
-function Totals({ queue: { modules, slots } }: { queue: QueueJson }) {
+function Totals({ queue: { modules, slots, delayedJobs = 0 } }: { queue: QueueJson }) {
   const { claimed, ready, waiting, delayed } = modules;
   const totals = [
     ['Running', claimed, pluralize(claimed, 'module')],
     ['Queued', ready, delayed > 0 ? `${grouped(delayed)} waiting to retry` : 'ready to start'],
     ['Pending', waiting, 'waiting for other modules'],
+    ...(delayedJobs > 0 ? [['Delayed', delayedJobs, pluralize(delayedJobs, 'job')] as const] : []),
     ['Free slots', Math.round(slots.free * 100) / 100, `of ${grouped(slots.total)}`],
   ] as const;
   return (
@@ -259,7 +260,9 @@ function Waiting({ run }: { run: WaitingRun }) {
   const query = run.wait ? `?module=${encodeURIComponent(run.wait.module)}` : '';
   return (
     <li>
-      <StatusIcon state={isApproval ? 'approval' : 'queued'} />
+      <StatusIcon
+        state={isApproval ? 'approval' : run.wait?.kind === 'duration' ? 'delayed' : 'queued'}
+      />
       <div class="grow">
         <RunLink run={run} query={query} />
         <span class="note">{waitingText(run, now.value)}</span>

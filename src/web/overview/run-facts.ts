@@ -4,6 +4,7 @@ import { shortDuration } from '../../core/text/duration.ts';
 import type { RunSummaryJson } from '../../http/views/runs.ts';
 import { runTitle } from '../../core/text/run-title.ts';
 import { userParamSummary } from '../../core/text/generated-runs.ts';
+import { withLocalTimes } from '../ui/format.ts';
 
 export type RunTimes = Pick<RunSummaryJson, 'submittedAt' | 'startedAt' | 'finishedAt'>;
 
@@ -15,8 +16,9 @@ export function elapsedMs({ startedAt, finishedAt }: RunTimes, now: number): num
   return Math.max(0, Math.floor((now - start) / 1000) * 1000);
 }
 
-export function durationText(run: RunTimes, now: number): string {
-  return run.startedAt === null ? '–' : shortDuration(elapsedMs(run, now));
+export function durationText(run: RunTimes & Pick<RunSummaryJson, 'state'>, now: number): string {
+  const isWaiting = run.state === 'delayed' || run.state === 'ready';
+  return run.startedAt === null || isWaiting ? '–' : shortDuration(elapsedMs(run, now));
 }
 
 /** Returns how long a finished run waited for its first module to start. */
@@ -42,7 +44,9 @@ export function paramsOf(
 }
 
 /** Returns why a run did not succeed or what it waits for, or '' if there is nothing to say. */
-export function causeOf({ approvals, failure, modules, paused, reason }: RunSummaryJson): string {
+export function causeOf(run: RunSummaryJson): string {
+  const { approvals, failure, modules, paused, finishedAt } = run;
+  const reason = finishedAt === null ? withLocalTimes(run.reason, Date.now()) : run.reason;
   const [approval] = approvals ?? [];
   if (approval !== undefined) return approval.message || `${approval.module} needs approval`;
   if (failure === undefined) return paused?.reason || reason;
@@ -74,14 +78,10 @@ export function queueReason(
   return new Set(texts).size === 1 ? texts[0]! : '';
 }
 
-/** Whether a run is unfinished, but runs no module. */
-export function isIdle({ finishedAt, modules }: RunSummaryJson): boolean {
-  return finishedAt === null && modules.claimed === 0;
-}
-
 /** Returns why a run waits, or ''. An open wait has buttons here, so its command is not shown. */
 export function waitNote(wait: WaitingGroupJson | undefined): string {
-  return wait === undefined || wait.code === 'wait' ? '' : wait.text.replaceAll('`', '');
+  if (wait === undefined || wait.code === 'wait') return '';
+  return withLocalTimes(wait.text, Date.now()).replaceAll('`', '');
 }
 
 type Group = QueueExplanationJson['groups'][number];

@@ -4,6 +4,7 @@ import { Link, stateOfRun } from '../ui/components.tsx';
 import type { Status } from '../ui/icon.tsx';
 import { runTitle } from '../../core/text/run-title.ts';
 import type { WaitingGroupJson } from '../../http/views/queue.ts';
+import { shownState } from '../../core/text/run-states.ts';
 
 export function RunLink({
   run,
@@ -23,7 +24,7 @@ export function RunLink({
 }
 
 export function statusOf(run: RunSummaryJson, wait?: WaitingGroupJson): Status {
-  if (run.phase === 'paused') return 'paused';
+  if (shownState(run) === 'paused') return 'paused';
   if (run.approvals !== undefined) return 'approval';
   return wait?.blocked === true ? 'blocked' : stateOfRun(run);
 }

@@ -61,12 +61,18 @@ export function Pager({ nextCursor }: { nextCursor: string | null }) {
   );
 }
 
-export function RunTable(props: { hasModules?: boolean; children: ComponentChildren }) {
+/** @param props `checkbox` selects all rows. Each row must then have one too. */
+export function RunTable(props: {
+  hasModules?: boolean;
+  checkbox?: ComponentChildren;
+  children: ComponentChildren;
+}) {
   return (
     <div class="scroll">
       <table class="table" aria-label="Runs">
         <thead>
           <tr>
+            {props.checkbox && <th class="of-choice">{props.checkbox}</th>}
             <th>Status</th>
             <th>Run</th>
             <th>Parameters</th>
@@ -94,6 +100,7 @@ export function RunRow(props: {
   paramsTitle?: string | undefined;
   /** The content of the column Modules, if the table has it. */
   modules?: ComponentChildren;
+  checkbox?: ComponentChildren;
   /** The run's link and tags. */
   children: ComponentChildren;
 }) {
@@ -101,6 +108,7 @@ export function RunRow(props: {
   const started = when(run.submittedAt, now.value);
   return (
     <tr>
+      {props.checkbox && <td class="of-choice">{props.checkbox}</td>}
       <td class="of-status">
         <span class="row">
           <StatusIcon state={state} label="" />
@@ -110,7 +118,7 @@ export function RunRow(props: {
       <td class="of-name">
         <span class="row">{props.children}</span>
         {note !== '' && note !== run.phase && (
-          <span class={`sub clip ${run.phase === 'failed' ? 'toned bad' : ''}`} title={note}>
+          <span class={`sub clip ${state === 'failed' ? 'toned bad' : ''}`} title={note}>
             {note}
           </span>
         )}
@@ -126,7 +134,7 @@ export function RunRow(props: {
         {started === clock(run.submittedAt) && <span class="muted">Today </span>}
         {started}
       </td>
-      <td class="num of-duration">{durationText(run, now.value)}</td>
+      <td class="num of-duration">{state === 'blocked' ? '–' : durationText(run, now.value)}</td>
     </tr>
   );
 }

@@ -3,15 +3,15 @@ import { useSignal } from '@preact/signals';
 import { grouped, groupedCount } from '../../core/text/count.ts';
 import type { RunListJson } from '../../http/views/run-lists.ts';
 import type { RunSummaryJson } from '../../http/views/runs.ts';
-import { type Fields } from '../api/api.ts';
+import { nodeNow, nonEmpty, type Fields } from '../api/api.ts';
 import { useWaits } from '../api/use-waits.ts';
 import { query } from '../route.ts';
 import { Button } from '../ui/button.tsx';
-import { Bar, countsOf } from '../ui/components.tsx';
+import { Bar, countsOf, statusOfState } from '../ui/components.tsx';
 import { Choice, optionsOf, periods, SearchField, setFilter } from '../ui/filters.tsx';
 import { statuses } from '../ui/icon.tsx';
 import { Card, Empty, Page, PageHeader } from '../ui/layout.tsx';
-import { causeOf, commitText, isIdle, paramsOf, waitNote } from './run-facts.ts';
+import { causeOf, commitText, paramsOf, waitNote } from './run-facts.ts';
 import { Pipelines, usePipelines } from './pipelines.tsx';
 import { RunLink, statusOf } from './run-link.tsx';
 import {
@@ -27,11 +27,12 @@ import { useRunList } from './use-run-list.tsx';
 import type { WaitingGroupJson } from '../../http/views/queue.ts';
 import { finishedCount } from '../../core/lib/module-counts.ts';
 import { userParamSummary } from '../../core/text/generated-runs.ts';
-import { repairText } from '../../core/text/waits.ts';
-import { ListAction } from './list-action.tsx';
+import { runStates } from '../../core/text/run-states.ts';
+import { ListAction, SelectionActions, type ListFilter } from './list-action.tsx';
+import { SelectAll, SelectRun, useSelection, type Selection } from './run-selection.tsx';
+import { PauseBanners } from './task-pauses.tsx';
 
 const foldedFilters = ['find', 'name', 'trigger', 'since'];
-const phases = ['running', 'queued', 'paused', 'failed', 'succeeded', 'cancelled'] as const;
 
 export function Runs() {
   const [name, cursor] = [query('name'), query('cursor')];
@@ -39,13 +40,18 @@ export function Runs() {
     find: query('find').trim(),
     findGit: 'true',
     name,
-    phase: query('phase'),
+    state: query('phase'),
     trigger: query('trigger'),
   };
   // The values come from the address bar, and the node validates them.
   const fields = { ...filter, cursor, limit: PAGE_SIZE } as Fields<'GET', 'runs'>;
   const periodMs = periods.get(query('since'))?.[1] ?? 0;
-  const { list, error } = useRunList(fields, { periodMs });
+  const { list, error, isOutdated } = useRunList(fields, { periodMs });
+  const listFilter = (): ListFilter => {
+    const since = periodMs > 0 ? new Date(nodeNow() - periodMs).toISOString() : '';
+    return nonEmpty({ ...filter, since }) as ListFilter;
+  };
+  const selection = useSelection(list?.runs ?? [], JSON.stringify([fields, periodMs]));
   const groups = usePipelines().list?.groups ?? [];
   // A phone shows only the status filter, until the user opens the others.
   const isUnfolded = useSignal(false);
@@ -53,14 +59,16 @@ export function Runs() {
   const hasHistory = query('pipelines') === 'all';
   const charted = groups.filter((group) => hasHistory || group.name === name);
   const includeExpired = (
-    <Button onClick={() => setFilter({ expired: 'yes', trigger: '' })}>Include expired</Button>
+    <Button onClick={() => setFilter({ expired: 'yes', trigger: '', phase: '' })}>
+      Include expired
+    </Button>
   );
   const clear = <Button onClick={() => setFilter(noFilter)}>Clear filters</Button>;
   return (
     <Page class={isUnfolded.value ? 'run-list' : 'run-list folded'}>
       <PageHeader title="Runs">
         <div class="row run-search">
-          <SearchField label="Search runs" hint="Name, ID, branch, commit, key=value" />
+          <SearchField label="Search runs" hint="Name, ID, input, error, key=value" />
           {includeExpired}
         </div>
         <button
@@ -72,15 +80,19 @@ export function Runs() {
           Filters{foldedInUse > 0 && ` (${foldedInUse})`}
         </button>
         <ListAction
-          filter={filter as Fields<'GET', 'runs'>}
-          periodMs={periodMs}
-          count={list?.count ?? 0}
+          filter={listFilter}
+          count={isOutdated || selection.runs.length > 0 ? 0 : (list?.count ?? 0)}
         />
+        <SelectionActions runs={selection.runs} asOf={list?.asOf ?? ''} onDone={selection.clear} />
         <Button class="primary" icon="plus" role="runner" to="/new">
           New run
         </Button>
       </PageHeader>
-      <Filters counts={list?.phases} names={groups.map((group) => group.name)} />
+      <PauseBanners pipeline={name} />
+      <Filters
+        counts={list && (list.states ?? list.phases)}
+        names={groups.map((group) => group.name)}
+      />
       {charted.length > 0 && <Pipelines groups={charted} />}
       {list === undefined && error === undefined ? (
         <p aria-busy="true" />
@@ -92,7 +104,7 @@ export function Runs() {
               {isFiltered() && clear}
             </Empty>
           ) : list.runs.length > 0 ? (
-            <Table list={list} />
+            <Table list={list} selection={selection} />
           ) : isFiltered() ? (
             <Empty icon="search" title="No matching runs">
               {clear} {includeExpired}
@@ -108,13 +120,7 @@ export function Runs() {
   );
 }
 
-function Filters({
-  counts,
-  names,
-}: {
-  counts: RunListJson['phases'] | undefined;
-  names: readonly string[];
-}) {
+function Filters({ counts, names }: { counts: RunListJson['states']; names: readonly string[] }) {
   const phase = query('phase');
   const segment = (value: string, text: string, count: number) => (
     <button
@@ -132,11 +138,11 @@ function Filters({
         {segment(
           '',
           'All',
-          phases.reduce((sum, one) => sum + (counts?.[one] ?? 0), 0),
+          Object.values(counts ?? {}).reduce((sum, count) => sum + count, 0),
         )}
-        {phases
+        {runStates
           .filter((one) => (counts?.[one] ?? 0) > 0 || one === phase)
-          .map((one) => segment(one, statuses[one][2], counts?.[one] ?? 0))}
+          .map((one) => segment(one, statuses[statusOfState(one)][2], counts?.[one] ?? 0))}
       </div>
       <div class="row push run-choices">
         <Choice
@@ -152,13 +158,14 @@ function Filters({
   );
 }
 
-function Table({ list: { runs, count, nextCursor } }: { list: RunListJson }) {
-  const waits = useWaits(runs.filter(isIdle));
+function Table({ list, selection }: { list: RunListJson; selection: Selection }) {
+  const { runs, count, nextCursor } = list;
+  const waits = useWaits(runs);
   return (
     <>
-      <RunTable hasModules>
+      <RunTable hasModules checkbox={<SelectAll selection={selection} />}>
         {runs.map((run) => (
-          <Row key={run.runId} run={run} wait={waits.get(run.runId)} />
+          <Row key={run.runId} run={run} wait={waits.get(run.runId)} selection={selection} />
         ))}
       </RunTable>
       <footer class="card-foot">
@@ -170,7 +177,12 @@ function Table({ list: { runs, count, nextCursor } }: { list: RunListJson }) {
   );
 }
 
-function Row({ run, wait }: { run: RunSummaryJson; wait: WaitingGroupJson | undefined }) {
+function Row(props: {
+  run: RunSummaryJson;
+  wait: WaitingGroupJson | undefined;
+  selection: Selection;
+}) {
+  const { run, wait, selection } = props;
   return (
     <RunRow
       run={run}
@@ -178,6 +190,7 @@ function Row({ run, wait }: { run: RunSummaryJson; wait: WaitingGroupJson | unde
       note={waitNote(wait) || causeOf(run) || commitText(run)}
       params={paramsOf(run)}
       paramsTitle={userParamSummary(run)}
+      checkbox={<SelectRun run={run} selection={selection} />}
       modules={
         <span class="row">
           <Bar counts={countsOf(run)} class="short" />
@@ -189,7 +202,6 @@ function Row({ run, wait }: { run: RunSummaryJson; wait: WaitingGroupJson | unde
     >
       <RunLink run={run} />
       {run.kept && <span class="tag">Kept</span>}
-      {run.repair && <span class="tag">{repairText(run.repair)}</span>}
     </RunRow>
   );
 }

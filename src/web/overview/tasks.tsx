@@ -1,19 +1,17 @@
 /** The jobs of each task, with a button that pauses or resumes the task. */
 import { grouped } from '../../core/text/count.ts';
 import type { TaskCountsJson } from '../../http/views/queue.ts';
-import { now } from '../api/cluster.ts';
-import { reloadAll, useQuery } from '../api/use-query.ts';
+import { capitalized } from '../../core/text/phrase.ts';
+import { reloadAll } from '../api/use-query.ts';
 import { write } from '../api/writes.tsx';
 import { Button } from '../ui/button.tsx';
 import { Link } from '../ui/components.tsx';
-import { ago } from '../ui/format.ts';
 import { Banner, Card } from '../ui/layout.tsx';
-
-const POLL_MS = 3000;
+import { usePauses, useTasks, type TaskPause } from './task-pauses.tsx';
 
 export function Tasks() {
-  const { tasks = [], warnings = [] } =
-    useQuery('queue/tasks', {}, { everyMs: POLL_MS }).value ?? {};
+  const { tasks = [], warnings = [] } = useTasks() ?? {};
+  const pauses = usePauses(tasks);
   if (tasks.length === 0) return null;
   return (
     <Card title="Jobs by task">
@@ -37,7 +35,7 @@ export function Tasks() {
         </thead>
         <tbody>
           {tasks.map((task) => (
-            <Task key={task.name} task={task} />
+            <Task key={task.name} task={task} pauses={pauses.filter((one) => one.task === task)} />
           ))}
         </tbody>
       </table>
@@ -45,8 +43,8 @@ export function Tasks() {
   );
 }
 
-function Task({ task }: { task: TaskCountsJson }) {
-  const { name, pipeline, paused, executing, ready, delayed, failed } = task;
+function Task({ task, pauses }: { task: TaskCountsJson; pauses: readonly TaskPause[] }) {
+  const { name, pipeline, paused } = task;
   const runs = `/runs?name=${encodeURIComponent(pipeline)}`;
   const operation = paused ? 'queue/tasks/{task}:resume' : 'queue/tasks/{task}:pause';
   return (
@@ -55,32 +53,30 @@ function Task({ task }: { task: TaskCountsJson }) {
         <Link class="link" to={runs}>
           {name}
         </Link>
-        {paused && (
-          <div class="muted small">
-            Paused {ago(paused.at, now.value)}
-            {paused.reason && `: ${paused.reason}`}
+        {pauses.map(({ kind, text }) => (
+          <div key={kind} class="muted small">
+            <b>{capitalized(kind)} paused.</b> {text}
           </div>
-        )}
+        ))}
       </td>
-      <td class="num">{grouped(executing)}</td>
-      <td class="num">{grouped(ready)}</td>
-      <td class="num">{grouped(delayed)}</td>
-      <td class="num">
-        {failed === 0 ? (
-          0
-        ) : (
-          <Link class="link" to={`${runs}&phase=failed`}>
-            {grouped(failed)}
-          </Link>
-        )}
-      </td>
+      {(['executing', 'ready', 'delayed', 'failed'] as const).map((state) => (
+        <td key={state} class="num">
+          {task[state] === 0 ? (
+            0
+          ) : (
+            <Link class="link" to={`${runs}&phase=${state}`}>
+              {grouped(task[state])}
+            </Link>
+          )}
+        </td>
+      ))}
       <td class="num">
         <Button
           class="small square"
           icon={paused ? 'play' : 'pause'}
-          label={`${paused ? 'Resume' : 'Pause'} the task ${name}`}
+          label={`${paused ? 'Resume' : 'Pause'} the jobs of ${name}`}
           role="admin"
-          done={`${paused ? 'Resumed' : 'Paused'} the task ${name}.`}
+          done={`${paused ? 'Resumed' : 'Paused'} the jobs of ${name}.`}
           onClick={() => write(operation, { task: name }).then(reloadAll)}
         />
       </td>

@@ -14,6 +14,8 @@ interface Loaded {
   /** The latest response. It stays while a changed query is loading, so that nothing flickers. */
   readonly list?: RunListJson | undefined;
   readonly error?: string;
+  /** Whether `list` is the response to an earlier query. */
+  readonly isOutdated?: boolean;
 }
 
 /**
@@ -24,7 +26,8 @@ export function useRunList(
   filter: Fields<'GET', 'runs'> | undefined,
   { periodMs = 0, pauseMs = 500 } = {},
 ): Loaded {
-  const loaded = useSignal<Loaded>({});
+  const loaded = useSignal<Loaded & { readonly key?: string }>({});
+  const key = JSON.stringify([filter, periodMs]);
   useEffect(() => {
     if (filter === undefined) return undefined;
     const ended = new AbortController();
@@ -39,12 +42,14 @@ export function useRunList(
         const began = performance.now();
         const since = periodMs > 0 ? new Date(nodeNow() - periodMs).toISOString() : undefined;
         try {
-          loaded.value = { list: await get('runs', nonEmpty({ ...filter, since }), ended.signal) };
+          const list = await get('runs', nonEmpty({ ...filter, since }), ended.signal);
+          loaded.value = { key, list };
         } catch (error) {
           if (ended.signal.aborted) return;
           const isRefused = error instanceof ApiError && error.status < 500;
           isOutdated ||= !isRefused;
           loaded.value = {
+            ...loaded.peek(),
             list: isRefused ? undefined : loaded.peek().list,
             error: errorText(error),
           };
@@ -64,6 +69,6 @@ export function useRunList(
       endWatch();
       clearInterval(timer);
     };
-  }, [JSON.stringify(filter), periodMs]);
-  return filter === undefined ? {} : loaded.value;
+  }, [key]);
+  return filter === undefined ? {} : { ...loaded.value, isOutdated: loaded.value.key !== key };
 }

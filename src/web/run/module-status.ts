@@ -4,6 +4,7 @@ import { nodeNow } from '../api/api.ts';
 import { now } from '../api/cluster.ts';
 import { statuses, type Status } from '../ui/icon.tsx';
 import { stateOf, type RunModel } from './run-model.ts';
+import { hasLiveTimes } from './run-store.ts';
 
 export function statusOf(model: RunModel, position: number): Status {
   if (model.waitOf(position)?.kind === 'approval') return 'approval';
@@ -16,6 +17,7 @@ export function timeOf(model: RunModel, position: number): string {
   const state = stateOf(model.phases[position]!);
   if (model.startedAt[position] === 0) return '';
   if (state === 'running') {
+    if (!hasLiveTimes.value) return '';
     const elapsed = Math.max(now.value, nodeNow()) - model.startedAt[position]!;
     return shortDuration(Math.floor(elapsed / 1000) * 1000 || elapsed);
   }

@@ -1,23 +1,28 @@
 /** The header of a run's page: its name, status, actions and facts. */
 import type { ComponentChildren } from 'preact';
+import { useLayoutEffect } from 'preact/hooks';
 import { grouped, groupedCount } from '../../core/text/count.ts';
 import { roughDuration, shortDuration } from '../../core/text/duration.ts';
 import { pullRequestText } from '../../core/text/repository.ts';
 import { shortSize } from '../../core/text/size.ts';
 import type { RunSummaryJson, RunTableJson } from '../../http/views/runs.ts';
-import { now } from '../api/cluster.ts';
+import { now, status } from '../api/cluster.ts';
 import { useQuery } from '../api/use-query.ts';
 import { durationText, queuedMs, type RunTimes } from '../overview/run-facts.ts';
 import { pipelinePath } from '../pages.ts';
 import { Badge, Bar, Fact, Link, Params, Crumb, stateOfRun } from '../ui/components.tsx';
 import { clock, when } from '../ui/format.ts';
-import { Icon, type IconName } from '../ui/icon.tsx';
+import { Icon, type IconName, type Status } from '../ui/icon.tsx';
 import { RunActions } from './run-actions.tsx';
 import type { RunModel } from './run-model.ts';
 import { shownParams } from './run-params.ts';
-import { changes } from './run-store.ts';
+import { changes, hasLiveTimes, lacksLeader } from './run-store.ts';
 import { runTitle } from '../../core/text/run-title.ts';
 import { useWaits } from '../api/use-waits.ts';
+import type { WaitingGroupJson } from '../../http/views/queue.ts';
+import { nameList } from '../nodes/node-status.ts';
+import { PauseBanners } from '../overview/task-pauses.tsx';
+import { Banner } from '../ui/layout.tsx';
 
 const PARAMS_SHOWN = 4;
 const ESTIMATE_EVERY_MS = 3000;
@@ -40,9 +45,14 @@ export function RunHeader({
   const { counts, size } = model;
   const { finishedAt, submittedAt } = run;
   const isAsking = model.openWaits.some(({ kind }) => kind === 'approval');
-  const isIdle = finishedAt === null && counts.running === 0;
-  const wait = useWaits(isIdle ? [run] : []).get(run.runId);
-  const state = wait?.blocked === true ? 'blocked' : stateOfRun(run);
+  const wait = useWaits([{ ...run, modules: { claimed: counts.running } }]).get(run.runId);
+  const state = wait?.blocked === true ? 'blocked' : liveState(run, counts.running, wait);
+  const isStalled = wait?.code === 'no-leader';
+  useLayoutEffect(() => {
+    lacksLeader.value = isStalled;
+    return () => void (lacksLeader.value = false);
+  }, [isStalled]);
+  const hasTimer = hasLiveTimes.value && state !== 'delayed' && state !== 'blocked';
   const finished = counts.done + counts.failed + counts.cancelled + counts.skipped;
   const isToday = when(submittedAt, now.value) === clock(submittedAt);
   const tookMs = now.value - model.submittedAt;
@@ -66,9 +76,9 @@ export function RunHeader({
         {finishedAt === null ? (
           <>
             <Fact name="Elapsed">
-              {shortDuration(Math.max(1, Math.floor(tookMs / 1000)) * 1000)}
+              {hasTimer && shortDuration(Math.max(1, Math.floor(tookMs / 1000)) * 1000)}
             </Fact>
-            {run.phase === 'running' && !isAsking ? <Estimate run={run.runId} /> : null}
+            {run.phase === 'running' && hasTimer && !isAsking ? <Estimate run={run.runId} /> : null}
             <Fact name="Progress">
               <Bar class="short" counts={counts} />
               {grouped(finished)} of {grouped(size)} done
@@ -102,8 +112,33 @@ export function RunHeader({
           </Fact>
         )}
       </dl>
+      {isStalled && <StalledBanner />}
+      {run.state !== undefined && finishedAt === null && <PauseBanners pipeline={run.name} />}
       {children}
     </header>
+  );
+}
+
+/** The table of a run is not fetched for every event, so the state of a job may have changed. */
+function liveState(
+  run: RunSummaryJson,
+  running: number,
+  wait: WaitingGroupJson | undefined,
+): Status {
+  if (run.finishedAt !== null || run.state === undefined) return stateOfRun(run);
+  return running > 0
+    ? 'executing'
+    : stateOfRun(wait?.runs.find(({ runId }) => runId === run.runId) ?? run);
+}
+
+function StalledBanner() {
+  const missing = status.value?.health.offline.map(({ name }) => name) ?? [];
+  return (
+    <Banner state="blocked" title="This run cannot advance">
+      It waits for a majority of the nodes
+      {missing.length > 0 && `, and ${nameList(missing)} cannot be reached`}. Its modules are shown
+      as they were last known.
+    </Banner>
   );
 }
 

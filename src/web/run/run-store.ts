@@ -2,11 +2,11 @@
  * Holds the run that is currently open. The run is fetched once and then updated from its event
  * stream.
  */
-import { effect, signal } from '@preact/signals';
+import { computed, effect, signal } from '@preact/signals';
 import type { RunEventJson } from '../../http/views/events.ts';
 import type { RunSummaryJson, RunTableJson } from '../../http/views/runs.ts';
 import { get, ApiError, apiUrl } from '../api/api.ts';
-import { now } from '../api/cluster.ts';
+import { isUnresponsive, now } from '../api/cluster.ts';
 import { followEvents } from '../api/event-stream.ts';
 import { RedrawScheduler } from '../ui/redraw.ts';
 import { LiveRun } from './live-run.ts';
@@ -28,6 +28,11 @@ export const openRun = signal<OpenRun | undefined>(undefined);
 export const changes = signal(0);
 /** The error that prevented the run from loading, if any. */
 export const problem = signal<ApiError | undefined>(undefined);
+
+/** Whether the open run waits for a leader. Its header finds that out. */
+export const lacksLeader = signal(false);
+/** Whether the modules that are shown as running are known to run, so that their timers may count. */
+export const hasLiveTimes = computed(() => !lacksLeader.value && !isUnresponsive.value);
 
 /** Loads a run and keeps it up to date. Returns a function that stops the updates. */
 export function watchRun(run: string): () => void {

@@ -10,6 +10,7 @@ import type { TriggerSettings } from '../../records/automation/trigger.ts';
 import { useQuery } from '../api/use-query.ts';
 import { causeOf } from '../overview/run-facts.ts';
 import { statuses, type Status, type Tone } from '../ui/icon.tsx';
+import { stateOfRun } from '../ui/components.tsx';
 
 /** Changes in the trigger's summary reload its history at once, so polling can be slow. */
 const REFRESH_MS = 30_000;
@@ -79,14 +80,15 @@ export function outcomeOf(occasion: OccasionJson, run?: RunSummaryJson): Outcome
       return { occasion, state: 'info', tone: 'idle', word: 'Started', detail: '' };
     return { occasion, state, tone: statuses[state][1], word: statuses[state][2], detail: '' };
   }
-  const [, tone, word] = statuses[run.phase];
+  const state = stateOfRun(run);
+  const [, tone, word] = statuses[state];
   const lateMs =
     kind === 'schedule' && occasion.backfill !== true ? between(time, run.submittedAt) : 0;
   const took =
     run.phase === 'succeeded' ? shortDuration(between(run.submittedAt, run.finishedAt)) : '';
   const late = lateMs > LATE_MS ? `started ${shortDuration(lateMs)} late` : '';
   const detail = [took || causeOf(run), late].filter((part) => part !== '').join(', ');
-  return { occasion, state: run.phase, tone, word, detail };
+  return { occasion, state, tone, word, detail };
 }
 
 function between(from: string | null, to: string | null): number {

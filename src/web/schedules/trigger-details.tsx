@@ -15,7 +15,7 @@ import { query, setQuery } from '../route.ts';
 import { Button } from '../ui/button.tsx';
 import { InlineCodeText, Link, Params } from '../ui/components.tsx';
 import { Dialog } from '../ui/dialog.tsx';
-import { when } from '../ui/format.ts';
+import { when, zoneSuffix } from '../ui/format.ts';
 import { dayAndTime } from '../ui/day-and-time.ts';
 import { Icon, statuses } from '../ui/icon.tsx';
 import { Banner, Card, Empty } from '../ui/layout.tsx';
@@ -23,6 +23,7 @@ import { triggerParam, settingsOf, useHistory, type Outcome } from './history.ts
 import { paramTexts } from './param-texts.ts';
 import type { TriggerKind } from './trigger-kinds.tsx';
 import { sentence, TriggerProblems } from './trigger-problems.tsx';
+import { PauseBanners } from '../overview/task-pauses.tsx';
 
 const PIPELINE_REFRESH_MS = 60_000;
 const filters = { '': 'All', skipped: 'Skipped', failed: 'Failed' };
@@ -56,6 +57,7 @@ export function TriggerDetails({
   return (
     <>
       <TriggerProblems trigger={trigger} />
+      {detail?.isTask && <PauseBanners pipeline={detail.pipeline} />}
       {trigger.repository?.warnings.map((warning) => (
         <Banner key={warning} state="warning" title={`Warning about ${trigger.name}`}>
           <InlineCodeText text={warning} />
@@ -182,7 +184,14 @@ function factsOf(trigger: TriggerJson): (readonly [string, ComponentChildren])[]
       'Next three',
       next
         .slice(0, 3)
-        .map((at) => when(at, now.value))
+        .map(
+          (at) =>
+            when(at, now.value) +
+            zoneSuffix(
+              at,
+              schedule.map(({ timezone }) => timezone),
+            ),
+        )
         .join(', '),
     ],
     ['Updated by', updatedBy],

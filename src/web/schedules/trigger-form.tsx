@@ -28,6 +28,7 @@ import { go } from '../route.ts';
 import { Button } from '../ui/button.tsx';
 import { InlineCodeText } from '../ui/components.tsx';
 import { dayAndTime } from '../ui/day-and-time.ts';
+import { zoneSuffix } from '../ui/format.ts';
 import { Banner, Card, Empty, Page, PageHeader } from '../ui/layout.tsx';
 import { toast } from '../ui/toasts.tsx';
 import { cronText } from './cron-text.ts';
@@ -216,12 +217,16 @@ function Choices({ kind, known }: { kind: TriggerKind; known: PipelineCheckJson 
 }
 
 function Causes({ on, name }: { on: NonNullable<PipelineCheckJson['on']>; name: string }) {
+  const zones = on.schedule.map(({ timezone }) => timezone);
   const facts = [
     ...on.schedule.map(({ cron, timezone }) => [
       'Repeats',
       `${cronText(cron) ?? cron} (${timezone})`,
     ]),
-    ['Next three', on.next.map((at) => dayAndTime(at, now.value)).join(', ')],
+    [
+      'Next three',
+      on.next.map((at) => dayAndTime(at, now.value) + zoneSuffix(at, zones)).join(', '),
+    ],
     ['Address', on.webhook && `${location.origin}/hooks/${name}`],
     ['Watched directory', on.folder],
     ['Started by', on.schedule.length === 0 && !on.webhook && !on.folder ? 'Run now only' : ''],

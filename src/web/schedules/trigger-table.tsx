@@ -1,7 +1,11 @@
 /** The table of triggers, with the controls to pause and run each one. */
-import { groupedCount } from '../../core/text/count.ts';
+import { useSignal } from '@preact/signals';
+import { grouped, groupedCount } from '../../core/text/count.ts';
 import { roughDuration } from '../../core/text/duration.ts';
-import type { TriggerSummaryJson } from '../../features/triggers/http/trigger-views.ts';
+import type {
+  TriggerJson,
+  TriggerSummaryJson,
+} from '../../features/triggers/http/trigger-views.ts';
 import { ApiError, errorText } from '../api/api.ts';
 import { now } from '../api/cluster.ts';
 import { reloadAll } from '../api/use-query.ts';
@@ -9,7 +13,7 @@ import { whyNot } from '../api/viewer.ts';
 import { write, change } from '../api/writes.tsx';
 import { isUnmodifiedClick, setQuery } from '../route.ts';
 import { Button } from '../ui/button.tsx';
-import { when } from '../ui/format.ts';
+import { when, zoneSuffix } from '../ui/format.ts';
 import { dayAndTime } from '../ui/day-and-time.ts';
 import { Icon, statuses, StatusIcon } from '../ui/icon.tsx';
 import { toast } from '../ui/toasts.tsx';
@@ -17,6 +21,10 @@ import { cronText } from './cron-text.ts';
 import { outcomeOf, triggerParam, settingsOf, useHistory, type Outcome } from './history.tsx';
 import { paramTexts } from './param-texts.ts';
 import type { TriggerKind } from './trigger-kinds.tsx';
+import { capitalized } from '../../core/text/phrase.ts';
+import type { TaskCountsJson } from '../../http/views/queue.ts';
+import { pausesOf, useTasks } from '../overview/task-pauses.tsx';
+import { JobDialog } from './job-dialog.tsx';
 
 const BARS = 16;
 
@@ -27,8 +35,9 @@ export function TriggerTable({
 }: {
   kind: TriggerKind;
   triggers: readonly TriggerSummaryJson[];
-  selected: TriggerSummaryJson;
+  selected: TriggerSummaryJson | undefined;
 }) {
+  const tasks = useTasks()?.tasks;
   return (
     <table class="table triggers">
       <thead>
@@ -48,7 +57,13 @@ export function TriggerTable({
       </thead>
       <tbody>
         {triggers.map((trigger) => (
-          <Row key={trigger.id} kind={kind} trigger={trigger} isSelected={trigger === selected} />
+          <Row
+            key={trigger.id}
+            kind={kind}
+            trigger={trigger}
+            task={tasks?.find(({ name }) => name === trigger.name)}
+            isSelected={trigger === selected}
+          />
         ))}
       </tbody>
     </table>
@@ -60,7 +75,12 @@ interface CellProps {
   readonly trigger: TriggerSummaryJson;
 }
 
-function Row({ kind, trigger, isSelected }: CellProps & { isSelected: boolean }) {
+function Row({
+  kind,
+  trigger,
+  task,
+  isSelected,
+}: CellProps & { task: TaskCountsJson | undefined; isSelected: boolean }) {
   const { detail, outcomes: all } = useHistory(trigger);
   // The user chose to skip these times, and the row already says that the trigger is paused.
   const outcomes = all?.filter(({ occasion }) => occasion.outcome !== 'paused');
@@ -79,7 +99,7 @@ function Row({ kind, trigger, isSelected }: CellProps & { isSelected: boolean })
   return (
     <tr class={isSelected ? 'selected' : ''} onClick={select}>
       <td class="narrow">
-        <PauseSwitch trigger={trigger} />
+        <PauseSwitch trigger={trigger} task={task} />
       </td>
       <td>
         <a href={`?tab=${kind.id}&trigger=${encodeURIComponent(key)}`} aria-current={isSelected}>
@@ -97,37 +117,92 @@ function Row({ kind, trigger, isSelected }: CellProps & { isSelected: boolean })
         <Cause kind={kind} trigger={trigger} />
       </td>
       <td>
-        <Next kind={kind} trigger={trigger} />
+        {task ? (
+          <TaskState task={task} trigger={trigger} />
+        ) : (
+          <Next kind={kind} trigger={trigger} />
+        )}
       </td>
       <td>{outcomes && <Last outcome={outcomes[0] ?? (lastRun && outcomeOf(lastRun))} />}</td>
       <td class="wide-only">{outcomes && <Bars outcomes={outcomes.slice(0, BARS)} />}</td>
       <td class="narrow">
-        <Actions trigger={trigger} lacksFile={lacksFile} />
+        <Actions trigger={trigger} detail={detail} lacksFile={lacksFile} />
       </td>
     </tr>
   );
 }
 
-function PauseSwitch({ trigger }: { trigger: TriggerSummaryJson }) {
-  const isOn = trigger.paused === null;
-  const toggle = (): void =>
-    void write(`triggers/{trigger}:${isOn ? 'pause' : 'resume'}`, triggerParam(trigger))
+/** A task that nothing starts by itself has only its jobs to pause. */
+function PauseSwitch({
+  trigger,
+  task,
+}: {
+  trigger: TriggerSummaryJson;
+  task: TaskCountsJson | undefined;
+}) {
+  const { name, paused } = trigger;
+  const { schedule, webhook, files } = settingsOf(trigger);
+  const isForJobs = task && paused === null && schedule.length === 0 && !webhook && !files;
+  const isOn = (isForJobs ? task.paused : paused) === null;
+  const subject = task ? `the ${isForJobs ? 'jobs' : 'schedule'} of ${name}` : name;
+  const refusal = whyNot(isForJobs ? 'admin' : 'runner');
+  const toggle = (): void => {
+    const verb = isOn ? 'pause' : 'resume';
+    const note = isOn && task && !isForJobs ? '. Jobs that you send still run.' : '';
+    const sent = isForJobs
+      ? write(`queue/tasks/{task}:${verb}`, { task: name })
+      : write(`triggers/{trigger}:${verb}`, triggerParam(trigger));
+    void sent
       .then(
-        () => toast(`${isOn ? 'Paused' : 'Resumed'} ${trigger.name}`),
+        () => toast(`${isOn ? 'Paused' : 'Resumed'} ${subject}${note}`),
         (error: unknown) => toast(errorText(error), 'failed'),
       )
       .finally(reloadAll);
+  };
   return (
     <button
       type="button"
       class="switch"
       role="switch"
       aria-checked={isOn}
-      aria-label={`${trigger.name} enabled`}
-      disabled={whyNot('runner') !== ''}
-      title={whyNot('runner') || (isOn ? 'Pause' : 'Resume')}
+      aria-label={`${subject} enabled`}
+      disabled={refusal !== ''}
+      title={refusal || `${isOn ? 'Pause' : 'Resume'} ${subject}`}
       onClick={toggle}
     />
+  );
+}
+
+/** Shows the pauses of a task, and counts its jobs as the Queue page does. */
+function TaskState({ task, trigger }: { task: TaskCountsJson; trigger: TriggerSummaryJson }) {
+  const counts = (['executing', 'ready', 'delayed', 'failed'] as const)
+    .filter((state) => task[state] > 0)
+    .map((state) => `${grouped(task[state])} ${state}`);
+  const [next] = trigger.next;
+  return (
+    <>
+      {pausesOf(task, trigger).map(({ kind, text }) => (
+        <span key={kind} class="row toned warn" title={text}>
+          <StatusIcon state="paused" label="" />
+          {capitalized(kind)} paused
+        </span>
+      ))}
+      {next !== undefined && <NextTime trigger={trigger} next={next} />}
+      <span class="sub">{counts.join(' · ') || 'No waiting jobs'}</span>
+    </>
+  );
+}
+
+function NextTime({ trigger, next }: { trigger: TriggerSummaryJson; next: string }) {
+  const zones = settingsOf(trigger).schedule.map(({ timezone }) => timezone);
+  return (
+    <>
+      <span class="next-run">
+        {dayAndTime(next, now.value)}
+        {zoneSuffix(next, zones)}
+      </span>
+      <span class="sub">in {roughDuration(Date.parse(next) - now.value)}</span>
+    </>
   );
 }
 
@@ -176,12 +251,7 @@ function Next({ kind, trigger }: CellProps) {
       </>
     );
   if (kind.id === 'schedules' && next[0] !== undefined)
-    return (
-      <>
-        <span class="next-run">{dayAndTime(next[0], now.value)}</span>
-        <span class="sub">in {roughDuration(Date.parse(next[0]) - now.value)}</span>
-      </>
-    );
+    return <NextTime trigger={trigger} next={next[0]} />;
   if (kind.id === 'folders' && watch !== undefined)
     return (
       <>
@@ -248,9 +318,16 @@ function Bars({ outcomes }: { outcomes: readonly Outcome[] }) {
   );
 }
 
-function Actions({ trigger, lacksFile }: { trigger: TriggerSummaryJson; lacksFile: boolean }) {
+function Actions(props: {
+  trigger: TriggerSummaryJson;
+  detail: TriggerJson | undefined;
+  lacksFile: boolean;
+}) {
+  const { trigger, detail, lacksFile } = props;
   const { name } = trigger;
+  const isAsking = useSignal(false);
   const run = async (): Promise<void> => {
+    if (detail?.isTask) return void (isAsking.value = true);
     try {
       const { runId } = await write('triggers/{trigger}:run', triggerParam(trigger));
       toast(`Started run ${runId.split('-')[0]} of ${name}`);
@@ -273,7 +350,7 @@ function Actions({ trigger, lacksFile }: { trigger: TriggerSummaryJson; lacksFil
         role="runner"
         right={{ to: 'start', trigger: name }}
         label={`Run now: ${name}`}
-        disabled={lacksFile}
+        disabled={lacksFile || detail === undefined}
         {...(lacksFile && { title: 'To start a run, put a file in the directory.' })}
         onClick={run}
       >
@@ -292,6 +369,7 @@ function Actions({ trigger, lacksFile }: { trigger: TriggerSummaryJson; lacksFil
         done={`Removed ${name}`}
         onClick={remove}
       />
+      {isAsking.value && <JobDialog trigger={detail!} onClose={() => (isAsking.value = false)} />}
     </span>
   );
 }

@@ -8,6 +8,13 @@ import { Dialog } from './dialog.tsx';
 import { Icon, type IconName } from './icon.tsx';
 import { toast } from './toasts.tsx';
 
+interface Question {
+  readonly title: string;
+  readonly text: ComponentChildren;
+  /** The label of the confirming button. */
+  readonly action: string;
+}
+
 interface ButtonProps {
   /** Any of `primary`, `danger`, `quiet`, `small` and `square`. */
   readonly class?: string;
@@ -23,12 +30,8 @@ interface ButtonProps {
   readonly type?: 'button' | 'submit';
   /** Makes the button a link to this page. */
   readonly to?: string;
-  /** The question to ask before `onClick` is called. `action` labels the confirming button. */
-  readonly confirm?: {
-    readonly title: string;
-    readonly text: ComponentChildren;
-    readonly action: string;
-  };
+  /** The question to ask before `onClick` is called. */
+  readonly confirm?: Question;
   /** The toast to show when `onClick` has succeeded. */
   readonly done?: string;
   /** Further clicks are ignored until the result settles. An error is shown as a toast. */
@@ -51,9 +54,7 @@ export function Button(props: ButtonProps) {
   const isAsking = useSignal(false);
   const refusal = whyNot(role, props.right);
   const isDisabled = refusal !== '' || props.disabled === true;
-  const close = (): void => void (isAsking.value = false);
   const perform = async (): Promise<void> => {
-    close();
     if (isBusy.value) return;
     isBusy.value = true;
     try {
@@ -98,22 +99,41 @@ export function Button(props: ButtonProps) {
         {content}
       </button>
       {confirm && isAsking.value ? (
-        <Dialog title={confirm.title} onClose={close}>
-          <div class="soft">{confirm.text}</div>
-          <div class="actions">
-            <button type="button" class="button" onClick={close}>
-              Go back
-            </button>
-            <button
-              type="button"
-              class={`button primary ${look.includes('danger') ? 'danger' : ''}`}
-              onClick={perform}
-            >
-              {confirm.action}
-            </button>
-          </div>
-        </Dialog>
+        <Confirmation
+          {...confirm}
+          isDangerous={look.includes('danger')}
+          onClose={() => (isAsking.value = false)}
+          onConfirm={perform}
+        />
       ) : null}
     </>
+  );
+}
+
+/** Asks before an action. The dialog closes when the action begins, and an error becomes a toast. */
+export function Confirmation(
+  props: Question & { isDangerous: boolean; onClose: () => void; onConfirm: () => Promise<void> },
+) {
+  const { title, text, action, isDangerous, onClose, onConfirm } = props;
+  const confirm = (): void => {
+    onClose();
+    onConfirm().catch((error: unknown) => toast(errorText(error), 'failed'));
+  };
+  return (
+    <Dialog title={title} onClose={onClose}>
+      <div class="soft">{text}</div>
+      <div class="actions">
+        <button type="button" class="button" onClick={onClose}>
+          Go back
+        </button>
+        <button
+          type="button"
+          class={`button primary ${isDangerous ? 'danger' : ''}`}
+          onClick={confirm}
+        >
+          {action}
+        </button>
+      </div>
+    </Dialog>
   );
 }

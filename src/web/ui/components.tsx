@@ -6,6 +6,7 @@ import { follow } from '../route.ts';
 import type { State } from '../run/run-model.ts';
 import { sharesOf } from './progress-shares.ts';
 import { statuses, StatusIcon, type Status } from './icon.tsx';
+import { shownState, type RunState } from '../../core/text/run-states.ts';
 
 export function Link({
   to,
@@ -66,9 +67,13 @@ export function Params({
   );
 }
 
-export function stateOfRun({ phase }: Pick<RunSummaryJson, 'phase'>): State | 'paused' {
-  if (phase === 'queued') return 'ready';
-  return phase === 'succeeded' ? 'done' : phase;
+export function stateOfRun(run: Pick<RunSummaryJson, 'phase' | 'state'>): Status {
+  return statusOfState(shownState(run));
+}
+
+/** The status `ready` is that of a queued module. */
+export function statusOfState(state: RunState): Status {
+  return state === 'ready' ? 'readyJob' : state;
 }
 
 export function countsOf({ modules }: RunSummaryJson): Record<State, number> {

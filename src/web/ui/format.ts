@@ -45,3 +45,20 @@ export function percentText(part: number, whole: number): string {
   if (percent === 0 && part > 0) return '<1%';
   return percent === 100 && part < whole ? '>99%' : `${percent}%`;
 }
+
+/** Replaces the UTC times in a sentence of the node by local ones. */
+export function withLocalTimes(text: string, now: number): string {
+  return text.replaceAll(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, (time) => when(time, now));
+}
+
+/**
+ * Returns the browser's time zone, such as ` CET`, to follow a local time beside schedules. It is ''
+ * if their zones show the same time.
+ */
+export function zoneSuffix(at: string, zones: readonly string[]): string {
+  const date = new Date(at);
+  const local = date.toLocaleString('en');
+  if (zones.every((timeZone) => date.toLocaleString('en', { timeZone }) === local)) return '';
+  const parts = new Intl.DateTimeFormat(undefined, { timeZoneName: 'short' }).formatToParts(date);
+  return ` ${parts.find(({ type }) => type === 'timeZoneName')?.value ?? 'local time'}`;
+}

@@ -216,6 +216,12 @@ export const statuses = {
   cached: ['succeeded', 'ok', 'Cached'],
   failed: ['failed', 'bad', 'Failed'],
   running: ['running', 'run', 'Running'],
+  executing: ['running', 'run', 'Executing'],
+  readyJob: ['queued', 'idle', 'Ready'],
+  delayed: ['clock', 'idle', 'Delayed'],
+  rerun: ['rerun', 'idle', 'Rerun'],
+  repaired: ['check', 'idle', 'Repaired'],
+  replaced: ['skipped', 'idle', 'Replaced'],
   approval: ['approval', 'ask', 'Needs approval'],
   queued: ['queued', 'idle', 'Queued'],
   ready: ['queued', 'idle', 'Queued'],
@@ -268,7 +274,7 @@ export function StatusIcon({
   return (
     <Icon
       name={name}
-      class={`state ${tone} ${state === 'running' ? 'spin' : ''} ${look}`}
+      class={`state ${tone} ${name === 'running' ? 'spin' : ''} ${look}`}
       label={label ?? word}
     />
   );

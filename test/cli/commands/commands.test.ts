@@ -24,7 +24,7 @@ test('`runs list` prints a table, newest first, or a message if there are no run
   assert.equal(
     stdout,
     [
-      'RUN    NAME           PHASE       MODULES   DURATION   AGE   STARTED',
+      'RUN    NAME           STATE       MODULES   DURATION   AGE   STARTED',
       '7f02   transcode      queued      0/1       -          56s   -',
       `7f01   four-modules   succeeded   4/4       00:00:04   60s   ${localTime(new Date(FAKE_START).toISOString()).slice(0, 16)}`,
       '',
@@ -32,20 +32,16 @@ test('`runs list` prints a table, newest first, or a message if there are no run
   );
 });
 
-test('`runs list` notes a repair after all other columns', async (t) => {
+test('`runs list` shows and filters by the state', async (t) => {
   const bed = new TestBed(t);
   const { api } = await bed.serve();
-  const { runId } = await api.submit(fakeSpec());
-  api.play(runId);
-  const before = (await bed.run(['ps'])).stdout.trim().split('\n');
+  await api.submit(fakeSpec());
   const listed = api.runs.bind(api);
-  const repair = { runId, hasSucceeded: true };
-  t.mock.method(api, 'runs', async () => (await listed()).map((run) => ({ ...run, repair })));
-  const after = (await bed.run(['ps'])).stdout.trim().split('\n');
-  assert.deepEqual(
-    after.map((row) => row.split(/ {3,}/)),
-    before.map((row, at) => [...row.split(/ {3,}/), at === 0 ? 'REPAIR' : 'rerun succeeded']),
+  t.mock.method(api, 'runs', async () =>
+    (await listed()).map((run) => ({ ...run, state: 'delayed' })),
   );
+  assert.match((await bed.run(['ps', '--state', 'delayed'])).stdout, /four-modules +delayed /);
+  assert.equal((await bed.run(['ps', '--state', 'queued'])).stderr, 'No runs.\n');
 });
 
 test("the -o option prints a command's output in a machine-readable format", async (t) => {

@@ -100,15 +100,15 @@ scenario('an operator sees, pauses and repairs jobs', { size: 1 }, async (cluste
 
     writeFileSync(gate, '');
     await row.filter({ hasText: 'mail' }).getByRole('link', { name: '3' }).click();
-    await page.getByRole('button', { name: 'Rerun 9 runs…' }).click();
-    await page.getByRole('dialog').getByRole('button', { name: 'Rerun 9 runs' }).click();
-    await page.getByText('Reran 3 runs, and skipped 6.').waitFor();
+    await page.getByRole('button', { name: 'Rerun 3 runs…' }).click();
+    await page.getByRole('dialog').getByRole('button', { name: 'Rerun 3 runs' }).click();
+    await page.getByText('Reran 3 runs.').waitFor();
     await awaitCounts('mail', '0 0 0 0');
     assert.equal((await listed('name=mail&phase=succeeded')).length, 3);
-    await page.getByText('rerun succeeded').nth(8).waitFor();
+    await page.getByRole('button', { name: 'Repaired 9' }).waitFor();
 
     const { origin } = new URL(page.url());
-    await page.goto(`${origin}/runs?phase=running`);
+    await page.goto(`${origin}/runs?phase=delayed`);
     await page.getByRole('button', { name: 'Cancel 3 runs…' }).click();
     await page.getByRole('dialog').getByRole('button', { name: 'Cancel 3 runs' }).click();
     await awaitCounts('remind', '0 0 0 0');
@@ -116,7 +116,7 @@ scenario('an operator sees, pauses and repairs jobs', { size: 1 }, async (cluste
     await page.setViewportSize({ width: 390, height: 740 });
     for (const [path, text] of [
       ['pipelines', 'Jobs by task'],
-      ['runs?phase=failed', 'Rerun 9 runs…'],
+      ['runs?phase=cancelled', 'Rerun 4 runs…'],
     ] as const) {
       await page.goto(`${origin}/${path}`);
       await page.getByText(text).waitFor();

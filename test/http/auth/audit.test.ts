@@ -111,6 +111,13 @@ test('every audited route commits its entry together with its write [full]', asy
   await check(`POST ${run}/events/{event=go}:signal`, `runs.signal ${id}`);
   await check(`POST ${run}/modules/{module=no}:reject`, `runs.reject ${id}`);
   id = await submit();
+  await check('POST /api/v1/runs:cancel', `runs.cancel ${id}`, { runs: ['latest'] });
+  id = await submit();
+  const { asOf } = (await call(OWNER, 'GET /api/v1/runs?consistency=strong')).json<{
+    asOf: string;
+  }>();
+  await check('POST /api/v1/runs:cancel', 'runs.cancel 1 run', { runs: [id], asOf });
+  id = await submit();
   await check(`POST ${run}:cancel`, `runs.cancel ${id}`);
   await check(`POST ${run}:keep`, `runs.keep ${id}`);
   await check(`POST ${run}:release`, `runs.release ${id}`);

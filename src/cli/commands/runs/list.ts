@@ -16,8 +16,8 @@ import { runTitle } from '../../../core/text/run-title.ts';
 import type { WaitingGroupJson } from '../../../http/views/queue.ts';
 import { userParamSummary } from '../../../core/text/generated-runs.ts';
 import type { Client, OperationInput } from '../../../client/client.ts';
-import { repairText } from '../../../core/text/waits.ts';
 import type { RunListJson } from '../../../http/views/run-lists.ts';
+import { runStates, shownState } from '../../../core/text/run-states.ts';
 
 /** The default of `--limit`. */
 const RUNS_LISTED = 20;
@@ -35,6 +35,7 @@ export const list = defineCommand({
   summary: 'List runs, newest first',
   examples: [
     ['List the most recent runs', 'skein runs list'],
+    ['Find the jobs of one user', 'skein runs list --name mail --find user=ada'],
     ['List the failed runs of the last week', 'skein runs list --phase failed --since 7d'],
   ],
   options: {
@@ -50,6 +51,12 @@ export const list = defineCommand({
       parse: pointInTime,
     },
     '--phase <phase>': { help: 'Filter by phase', choices: phases },
+    '--state <state>': {
+      help: 'Filter by the state that the list shows; `failed` omits the failures that were rerun',
+      choices: runStates,
+    },
+    '--find <text>':
+      'Search names, errors and inputs; also matches a key, a `unique` value, or a whole value as in user=7',
     ...gitOptions,
     '--status <status>': {
       help: 'Filter by a group of phases: pending is queued, running includes paused, failed includes cancelled, and completed is the same as succeeded',
@@ -57,10 +64,10 @@ export const list = defineCommand({
     },
   },
   async run({ io, client, flags, printList }) {
-    const { limit, phase, name, branch, tag, commit } = flags;
+    const { limit, phase, state, find, name, branch, tag, commit } = flags;
     const status = flags.status === 'succeeded' ? 'completed' : flags.status;
     const since = flags.since && new Date(flags.since(io.now())).toISOString();
-    const query = { phase, status, name, since, branch, tag, commit };
+    const query = { phase, state, find, status, name, since, branch, tag, commit };
     const whole = await listRuns(client, query, limit);
     const unfinished = whole.runs.filter((run) => run.finishedAt === null).map((run) => run.runId);
     const waits = await askWaits(client, isHumanReadable(flags.output) ? unfinished : []);
@@ -104,7 +111,7 @@ function runColumns(
   return [
     { head: 'RUN', cell: (run) => run.shortId },
     { head: 'NAME', cell: (run) => oneLine(runTitle(run)) },
-    { head: 'PHASE', cell: (run) => run.phase },
+    { head: 'STATE', cell: shownState },
     {
       head: 'MODULES',
       cell: ({ modules }) => `${finishedCount(modules)}/${modules.total}`,
@@ -134,14 +141,7 @@ function runColumns(
       cell: (run) => oneLine(waits.get(run.runId)?.text ?? run.paused?.reason ?? run.reason),
       wide: waits.size === 0 && !runs.some(isWaiting),
     },
-    ...repairColumns(runs),
   ];
-}
-
-/** This column comes last, because scripts count the words before the others. */
-function repairColumns(runs: readonly RunSummaryJson[]): Column<RunSummaryJson>[] {
-  if (runs.every(({ repair }) => repair === undefined)) return [];
-  return [{ head: 'REPAIR', cell: ({ repair }) => (repair ? repairText(repair) : '') }];
 }
 
 /** Whether the run is waiting for another run in its concurrency group. */

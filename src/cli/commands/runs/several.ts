@@ -1,8 +1,8 @@
-/** Applies a write to several runs. A run that refuses it does not stop the others. */
+/** Applies a write to several runs in one request. A run that refuses it does not stop the others. */
 import type { Client } from '../../../client/client.ts';
 import { newRequestKey } from '../../../client/request-key.ts';
 import { isWholeRunId } from '../../../core/cell/spec/run-id.ts';
-import { isSkeinError, type SkeinError } from '../../../errors.ts';
+import { isSkeinError, SkeinError, type ErrorCode } from '../../../errors.ts';
 import type { RunJson } from '../../../http/views/runs.ts';
 import { withNamedRun, type NameRule } from '../../client/names/named-run.ts';
 import { repeatAdvice } from '../../client/writes/write.ts';
@@ -10,6 +10,9 @@ import { exitCodeOf, exitCodes, type ExitCode } from '../../exit-codes.ts';
 import { line, type CliIo } from '../../io.ts';
 import { oneLine } from '../../output/format.ts';
 import { availableRun } from '../../client/available.ts';
+import { concernsOneRun } from '../../../api/run-refusals.ts';
+import { isNotUnderstood } from '../../../client/old-node.ts';
+import { RUNS_NAMED_MAX } from '../../../http/limits.ts';
 
 interface Session {
   readonly io: CliIo;
@@ -25,6 +28,22 @@ export interface RunWrite {
   readonly requestKey?: string;
   readonly advice?: string;
 }
+
+interface ManyWrite {
+  readonly runs: string[];
+  readonly requestKey: string;
+  readonly advice: string;
+  readonly writeMs: number;
+}
+
+interface Outcome<Result> {
+  readonly runs: readonly Result[];
+  readonly skipped: number;
+  readonly refusals: readonly Readonly<Record<'run' | 'code' | 'message', string>>[];
+}
+
+/** The node waits with a large repair until earlier reruns have finished. */
+const WRITE_MS_MAX = 24 * 3_600_000;
 
 export class SeveralRuns {
   readonly #session: Session;
@@ -68,12 +87,37 @@ export class SeveralRuns {
     return [...found.values()];
   }
 
-  async each(runs: readonly FoundRun[], work: (write: RunWrite) => Promise<void>): Promise<void> {
-    const advice = repeatAdvice(this.#key);
-    for (const { runId } of runs)
-      await this.#attempt(runId, () =>
-        work({ run: runId, requestKey: `${this.#key}.${runId}`, advice }),
-      );
+  /**
+   * Sends the runs to the node, and returns the results of those that did not refuse.
+   * @param one Acts on one run, for a node of 0.7.0. It returns undefined if it skips the run.
+   */
+  async apply<Result>(
+    found: readonly FoundRun[],
+    many: (write: ManyWrite) => Promise<Outcome<Result>>,
+    one: (write: RunWrite) => Promise<Result | undefined>,
+  ): Promise<{ readonly results: Result[]; readonly skipped: number }> {
+    const [requestKey, advice] = [this.#key, repeatAdvice(this.#key)];
+    const results: Result[] = [];
+    let skipped = 0;
+    for (let at = 0; at < found.length; at += RUNS_NAMED_MAX) {
+      const runs = found.slice(at, at + RUNS_NAMED_MAX).map(({ runId }) => runId);
+      try {
+        const outcome = await many({ runs, requestKey, advice, writeMs: WRITE_MS_MAX });
+        results.push(...outcome.runs);
+        skipped += outcome.skipped;
+        for (const { run, code, message } of outcome.refusals)
+          this.#report(run, new SkeinError(code as ErrorCode, message));
+      } catch (error) {
+        if (!isNotUnderstood(error)) throw error;
+        for (const run of runs)
+          await this.#attempt(run, async () => {
+            const result = await one({ run, requestKey: `${requestKey}.${run}`, advice });
+            if (result === undefined) skipped += 1;
+            else results.push(result);
+          });
+      }
+    }
+    return { results, skipped };
   }
 
   #mayBeRemoved(run: string): boolean {
@@ -85,17 +129,16 @@ export class SeveralRuns {
       await work();
     } catch (error) {
       if (!isSkeinError(error) || !concernsOneRun(error)) throw error;
-      if (error.code === 'RUN_NOT_FOUND' && this.#mayBeRemoved(run)) {
-        this.#removed += 1;
-        return;
-      }
-      line(this.#session.io.stderr, `error: ${error.message.split('\n').map(oneLine).join('\n')}`);
-      if (this.#exitCode === exitCodes.ok) this.#exitCode = exitCodeOf(error);
+      this.#report(run, error);
     }
   }
-}
 
-/** Any other error, such as a node that is unreachable, would recur for every run. */
-function concernsOneRun({ code }: SkeinError): boolean {
-  return code.startsWith('RUN_') || code === 'MODULE_NOT_FOUND' || code === 'SECRET_UNAVAILABLE';
+  #report(run: string, error: SkeinError): void {
+    if (error.code === 'RUN_NOT_FOUND' && this.#mayBeRemoved(run)) {
+      this.#removed += 1;
+      return;
+    }
+    line(this.#session.io.stderr, `error: ${error.message.split('\n').map(oneLine).join('\n')}`);
+    if (this.#exitCode === exitCodes.ok) this.#exitCode = exitCodeOf(error);
+  }
 }

@@ -7,18 +7,25 @@ import type { Version } from '../tables/table.ts';
 import { triggerValueOf } from './rows.ts';
 import { decodeStoredRun } from './stored-run.ts';
 
-const taskOfVersion = new WeakMap<Version, { readonly name: string | undefined }>();
+type Task = ReturnType<typeof submittedTaskOf>;
+
+const taskOfVersion = new WeakMap<Version, { readonly task: Task }>();
 
 /** Returns the name of the task that a trigger starts, or undefined if it starts a pipeline. */
 export function deployedTaskOf(state: CellState, trigger: string): string | undefined {
+  return deployedModuleOf(state, trigger)?.name;
+}
+
+/** Returns the module that runs that task. */
+export function deployedModuleOf(state: CellState, trigger: string): Task {
   for (const { versions } of state.tables.triggers.rows.get(trigger) ?? []) {
-    const { name } = getOrCreate(taskOfVersion, versions[0], () => {
+    const { task } = getOrCreate(taskOfVersion, versions[0], () => {
       const stored = triggerValueOf(versions[0]).spec;
       // The search saves decoding the runs of pipelines, which may be large.
       const spec = stored.includes(TASK_EXPORT) ? decodeStoredRun(stored) : undefined;
-      return { name: spec && submittedTaskOf(spec)?.name };
+      return { task: spec && submittedTaskOf(spec) };
     });
-    if (name !== undefined) return name;
+    if (task !== undefined) return task;
   }
   return undefined;
 }

@@ -498,6 +498,8 @@ export const commands = {
       /** Refuses the rerun if another one has succeeded or is unfinished. */
       skipRepaired: trailing(flag),
       shift,
+      /** Keeps the due time of a job whose delay had not ended. */
+      keepsDueTime: added(11, flag),
     },
     request: { position: 5 },
   },
@@ -1014,6 +1016,24 @@ export const commands = {
     fields: ({ spec }: CommandParts) => ({ now, spec, jobs: submittedJobs, by, agreedWall, shift }),
     // The specification is in the `bytes` of the enclosing message.
     request: { position: 32, fields: { jobs: submittedJobs, by } },
+  },
+  /** Cancels those of the runs and stored jobs with these whole IDs that are not cancelled yet. */
+  cancelRuns: {
+    ...newWork,
+    since: 11,
+    recognisedBy: 'writeId',
+    fields: {
+      now,
+      runs: values(name, ITEMS_PER_ENTRY_MAX),
+      /** Unless it is 0, a run stays if a node has one of its modules, or started one after this log time. */
+      idleSince: count,
+      /** Whether stored jobs are dropped, instead of becoming cancelled runs. */
+      dropsJobs: flag,
+      reason,
+      write,
+      audit,
+    },
+    request: { position: 33 },
   },
 } as const satisfies Record<string, CommandRow>;
 

@@ -4,12 +4,12 @@ import type { Wait } from '../../../records/automation/wait.ts';
 import { anyRequires } from './matching.ts';
 import { modulePolicy } from './policy.ts';
 import { submittedTaskOf } from './submitted-task.ts';
+import { DELAY_MODULE } from './task-modules.ts';
 import type { Limit, ModuleSpec, RunSpec } from './types.ts';
 import { DURATION_MS_MAX } from '../../../records/limits.ts';
 import { withInputFile } from './input-file.ts';
+import { Hasher } from '../../lib/hash.ts';
 
-/** No task has a space in its name. */
-const DELAY_MODULE = 'job delay';
 const ONLY_INPUT = ['input'];
 
 /** @param base The run of a task. */
@@ -36,6 +36,14 @@ function limited(spec: RunSpec, limits: readonly Limit[]): ModuleSpec[] {
 export function needsCurrentLevel({ delayMs = 0, inputFile, limits = [] }: JobSettings): boolean {
   const hasRate = limits.some(({ perMs }) => perMs !== undefined);
   return hasRate || delayMs > DURATION_MS_MAX || inputFile !== undefined;
+}
+
+/**
+ * Returns the stored form of a `debounce` or `unique` value.
+ * @param name The name of the trigger or the task.
+ */
+export function jobOptionDigest(sourceName: string, name: string, value: string): string {
+  return new Hasher().text(sourceName).text(name).text(value).hex();
 }
 
 /** A job can tighten a limit of its task, but not loosen it. */

@@ -31,6 +31,10 @@ export const featureLevels = {
   schedulesBesideJobs: 11,
   /** Triggers keep keys without `keep-keys`, and `cancelJobs` keeps those of stored jobs. */
   keysKeptByDefault: 11,
+  /** `cancelJobs` leaves a job that is claimed ahead, because its node may have started it. */
+  queuedJobsSpared: 11,
+  /** The command `cancelRuns` exists, and a `rerun` can have `keepsDueTime`. */
+  selectedRuns: 11,
   /** A repair has `continuedKeys`, and the table `startedJobs` is written. */
   continuedRepairs: 11,
   /** `fail-fast` lets the effectful modules and items that have started finish. */

@@ -25,28 +25,19 @@ export function paramText(params: Params, name: string): string {
   return typeof value === 'string' ? value : jsonText(value);
 }
 
+/** Returns a run's declared parameters, with numbers as the user wrote them. */
+export function shownParams({ params, origin }: Pick<RunSpec, 'params' | 'origin'>): Params {
+  return { ...declaredParams(params), ...origin?.written };
+}
+
 const summaries = new WeakMap<Params, string>();
 
 /** Returns the parameters on one short line, such as `quality=high, clips=(3 files)`. */
-export function paramSummary({ params, origin }: Pick<RunSpec, 'params' | 'origin'>): string {
-  return getOrCreate(summaries, params, () => {
-    const given = { ...declaredParams(params), ...origin?.written };
+export function paramSummary(spec: Pick<RunSpec, 'params' | 'origin'>): string {
+  return getOrCreate(summaries, spec.params, () => {
+    const given = shownParams(spec);
     return summaryOf(given, Object.keys(given).sort());
   });
-}
-
-/** Returns a quick `paramSummary` for many runs that differ only in the text of one parameter. */
-export function paramSummaryWith(
-  { params, origin }: Pick<RunSpec, 'params' | 'origin'>,
-  name: string,
-): (value: string) => string {
-  const given: Record<string, Json> = { ...declaredParams(params), [name]: '', ...origin?.written };
-  const names = Object.keys(given).sort();
-  const isWritten = Object.hasOwn(origin?.written ?? {}, name);
-  return (value) => {
-    if (!isWritten) given[name] = value;
-    return summaryOf(given, names);
-  };
 }
 
 function summaryOf(given: Params, names: readonly string[]): string {

@@ -21,6 +21,7 @@ import {
   warningShape,
 } from '../../../http/views/common.ts';
 import { presenter, declaredFields } from '../../../api/view.ts';
+import { submittedTaskOf } from '../../../core/cell/spec/submitted-task.ts';
 
 /** The number of upcoming times that the view of one trigger shows. */
 const NEXT_TIMES = 5;
@@ -155,6 +156,7 @@ export const triggerSchema = z
   .strictObject({
     ...summaryShape,
     pipeline: z.string().meta({ description: 'The name of the pipeline and of its runs' }),
+    isTask: z.literal(true).exactOptional().meta({ description: 'Set if its runs are jobs' }),
     file: z.string().exactOptional().meta({ description: 'The name of the stored pipeline file' }),
     path: z.string().exactOptional().meta({ description: "Its path on the author's host" }),
     project: z.array(z.string()).exactOptional().meta({ description: 'The marks of its project' }),
@@ -219,6 +221,7 @@ export function presentTrigger(trigger: TriggerView, now: number): TriggerJson {
   return {
     ...presentTriggerSummary(trigger, now, NEXT_TIMES),
     pipeline: trigger.repository?.pipeline ?? trigger.spec.name,
+    ...(submittedTaskOf(trigger.spec) && { isTask: true }),
     ...(trigger.spec.origin && { file: trigger.spec.origin.file }),
     ...(trigger.path !== undefined && { path: trigger.path }),
     ...(trigger.project && { project: [...trigger.project] }),

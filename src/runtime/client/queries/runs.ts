@@ -1,5 +1,4 @@
 /** The queries about runs and their modules. */
-import { paramSummary } from '../../../core/cell/spec/param-text.ts';
 import type { RunPhase, RunSpec } from '../../../core/cell/spec/types.ts';
 import {
   type CellState,
@@ -23,11 +22,11 @@ import { moduleExecutions, startTimesOf } from '../views/executions.ts';
 import { moduleExplanation, runExplanation } from '../views/explanations.ts';
 import { adviceField } from '../views/usage.ts';
 import { lazyRunResults } from '../views/results.ts';
-import { listWithJobs, newestWithJobs } from '../views/listed-jobs.ts';
+import { listWithJobs, newestWithJobs, type ListTime } from '../views/listed-jobs.ts';
 import { runTable } from '../views/run-table.ts';
 import { lazyRunView, listRuns, moduleView, runSummary } from '../views/views.ts';
 import { modulePositions, moduleQuery, runQuery } from './find.ts';
-import { type QueryTools, fields, listOf, nothing, query, text } from './query.ts';
+import { type QueryTools, fields, listOf, nothing, query, text, unchecked } from './query.ts';
 import { keptRuns } from '../../../core/cell/retention/kept.ts';
 import { recentOverrides } from '../../../core/cell/retention/overrides.ts';
 import { clusterRetention } from '../../../core/cell/retention/settings.ts';
@@ -36,8 +35,10 @@ import { hasOpaque } from '../../../core/lib/values/output-values.ts';
 import { prepareShownValues } from '../../../core/lib/values/shown-values.ts';
 import { filledModule } from '../../../core/cell/state/packs/contents.ts';
 import type { Solves } from '../../pins/predicted-packages.ts';
-import { execCommandOf } from '../../../core/cell/state/names/exec-names.ts';
 import { pastClaim } from '../views/past-claim.ts';
+import { isCancelled } from '../../../core/cell/rules/backlog/cancel-runs.ts';
+import type { BulkAction } from '../../../core/text/run-states.ts';
+import { momentOfList, selectRuns, type RunSelection } from '../views/run-selection.ts';
 
 const RUNS_LISTED_MAX = 10_000;
 
@@ -60,6 +61,20 @@ const dryRunArgument = fields<{ bytes: string; solves?: Solves }>({
 
 export const runQueries = {
   runs: query(fields<RunFilter>({}), runsListed),
+  selectRuns: query(
+    fields<RunSelection & { action: BulkAction }>({
+      asOf: text,
+      filter: fields({}),
+      action: unchecked,
+    }),
+    (state, selection, { context, slice }) =>
+      selectRuns(state, selection, listTime(state, context), slice),
+  ),
+  /** Counts how many of the runs with these whole IDs have been cancelled. */
+  countCancelled: query(
+    listOf(text),
+    (state, ids) => ids.filter((id) => isCancelled(state, id)).length,
+  ),
   resolve: runQuery((state, run) => ({
     number: run.number,
     requestKey: run.requestKey,
@@ -176,21 +191,21 @@ function* keptSpec(
   );
 }
 
-function* runsListed(state: CellState, { limit, phase, list }: RunFilter, { slice }: QueryTools) {
+function listTime(state: CellState, context: QueryTools['context']): ListTime {
+  const { now = state.now, wall = now } = context();
+  return { now, wall };
+}
+
+function* runsListed(
+  state: CellState,
+  { limit, phase, list }: RunFilter,
+  { context, slice }: QueryTools,
+) {
   if (list !== undefined) {
-    const reader = {
-      nameOf: ({ spec }: RunRecord) => spec.name,
-      commandOf: ({ spec }: RunRecord) => execCommandOf(spec),
-      isJob: ({ spec }: RunRecord) => spec.job !== undefined,
-      paramsOf: ({ spec }: RunRecord) => paramSummary(spec),
-      triggerKindOf: ({ spec }: RunRecord) => spec.trigger?.kind,
-      triggerNameOf: ({ spec }: RunRecord) => spec.trigger?.name,
-      gitOf: ({ spec }: RunRecord) => spec.git,
-      summaryOf: (run: RunRecord) => runSummary(state, run),
-    };
-    const found = yield* listWithJobs(state, reader, list, slice);
-    if (found instanceof SkeinError || list.triggers === undefined) return found;
-    return { ...found, triggers: list.triggers };
+    const time = listTime(state, context);
+    const asOf = momentOfList(state, time);
+    const found = yield* listWithJobs(state, list, time, slice);
+    return found instanceof SkeinError ? found : { ...found, asOf: asOf(found.count) };
   }
   const bound =
     typeof limit === 'number' && limit > 0 ? Math.min(limit, RUNS_LISTED_MAX) : RUNS_LISTED_MAX;

@@ -9,7 +9,7 @@ import { runActivity, type RunWait } from '../../../core/plan/explain/run-wait.t
 import type { ActiveRuns, RunSummary, WaitingGroup } from '../../api.ts';
 import { leaderless } from './explanations.ts';
 import { runSummary } from './views.ts';
-import { delayedUntil, stateOfJob } from './task-counts.ts';
+import { delayedUntil, stateOfRun } from './run-state.ts';
 import { taskOfJob } from '../../../core/cell/state/scheduling/task-queues.ts';
 
 /** Unless the caller names the runs, each list of runs and the list of reasons end after this many. */
@@ -54,7 +54,8 @@ export function* activeRuns(
     const count = weights.get(run) ?? 1;
     waitingCount += count;
     // A caller that names runs shows each of them with its own time.
-    const add = wanted.length === 0 && isDelayedJob(run, wait, now) ? addDelayed : addWaiting;
+    const add =
+      wanted.length === 0 && isDelayedJob(state, run, wait, now) ? addDelayed : addWaiting;
     add(groups, run, wait).count += count;
   }
 
@@ -62,7 +63,7 @@ export function* activeRuns(
   function* summaries(all: readonly RunRecord[]): Generator<undefined, RunSummary[]> {
     const listed: RunSummary[] = [];
     for (const run of all.slice(0, listedMax)) {
-      listed.push(runSummary(state, run));
+      listed.push(runSummary(state, run, now));
       if (slice.spent(run.modules.length)) yield undefined;
     }
     return listed;
@@ -84,9 +85,14 @@ export function* activeRuns(
   };
 }
 
-function isDelayedJob(run: RunRecord, { code, blocked }: RunWait, now: number): boolean {
+function isDelayedJob(
+  state: CellState,
+  run: RunRecord,
+  { code, blocked }: RunWait,
+  now: number,
+): boolean {
   const isTimed = !blocked && (code === 'wait' || code === 'retry');
-  return isTimed && taskOfJob(run) !== undefined && stateOfJob(run, now) === 'delayed';
+  return isTimed && stateOfRun(state, run, now) === 'delayed';
 }
 
 function addWaiting(groups: Map<string, Group>, run: RunRecord, wait: RunWait): Group {
@@ -133,15 +139,20 @@ function drainedNames({ sessions, drained }: CellState): string[] {
     .sort();
 }
 
-/** Without a leader nothing starts, whatever this node's last known state says about the nodes. */
+/** Without a leader no run advances, whatever this node's last known state says about it. */
 export function waitingForLeader(active: ActiveRuns): ActiveRuns {
-  if (active.waitingCount === 0) return active;
+  const waiting = active.waiting.flatMap(({ runs }) => runs);
+  // A run that is partly blocked is in both lists.
+  const running = active.running.filter((run) => waiting.every(({ runId }) => runId !== run.runId));
+  const count =
+    active.waitingCount + active.runningCount - (active.running.length - running.length);
+  if (count === 0) return active;
   const group: WaitingGroup = {
     ...leaderless,
     advice: 'See which nodes are missing: skein node list',
     blocked: true,
-    count: active.waitingCount,
-    runs: active.waiting.flatMap(({ runs }) => runs),
+    count,
+    runs: [...running, ...waiting],
   };
-  return { ...active, waiting: [group] };
+  return { ...active, runningCount: 0, running: [], waitingCount: count, waiting: [group] };
 }

@@ -57,6 +57,6 @@ function retryWarning(state: CellState, { retrying, due }: WaitingJobs): JobWarn
     return [{ code: 'runs-full', text, advice: 'See why they wait: skein queue' }];
   }
   const text = `${formatCount(count, 'job')} of ${task} wait for a retry, and the cluster is near its limit of unfinished runs, so ${held}`;
-  const advice = `See why they fail: skein runs list --name ${shellQuote(task)} --phase running`;
+  const advice = `See why they fail: skein runs list --name ${shellQuote(task)} --state delayed`;
   return [{ code: 'runs-full', text, advice }];
 }

@@ -2,7 +2,6 @@
 import { runOfJob, taskRunOf } from '../../../core/cell/backlog/job-run.ts';
 import { viewOfJob } from '../../../core/cell/job-views/view.ts';
 import type { Lane, StoredJob } from '../../../core/cell/state/backlog/lane.ts';
-import { paramSummary, paramSummaryWith } from '../../../core/cell/spec/param-text.ts';
 import type { RunPhase } from '../../../core/cell/spec/types.ts';
 import {
   findRun,
@@ -17,7 +16,8 @@ import { SkeinError } from '../../../errors.ts';
 import type { RunList, RunListOptions } from '../../api.ts';
 import { RUNS_OF_GROUP_MAX } from '../../limits.ts';
 import { newestJobs } from './job-search.ts';
-import { filterOf, listOfRuns, type Reader } from './run-list.ts';
+import { filterOf, listOfRuns, recordReader, type Reader } from './run-list.ts';
+import { RunSearch } from './run-search.ts';
 import { statusOfRun } from './views.ts';
 
 /** Up to this many jobs are collected from their lanes, instead of being looked for among all. */
@@ -27,49 +27,103 @@ const FILTER_STEPS = 2;
 
 type Options = Omit<RunListOptions, 'consistency' | 'signal'>;
 
-/** The jobs of one lane that pass the filters, apart from the phase. */
+/** The jobs of one lane that pass the filters, apart from the phase and the state. */
 interface Matches {
   readonly count: number;
   /** Those jobs, oldest first. It is undefined if the whole lane passes. */
   readonly found?: readonly StoredJob[];
 }
 
+/** The time by the log's clock and by the wall clock, in Unix milliseconds. */
+export interface ListTime {
+  readonly now: number;
+  readonly wall: number;
+}
+
 export function* listWithJobs(
   state: CellState,
-  reader: Reader<RunRecord>,
   options: Options,
+  { now, wall }: ListTime,
   slice: Slice,
 ): Generator<undefined, RunList | SkeinError> {
+  const reader = recordReader(state, now);
   if (state.backlog.size === 0) return listOfRuns(runsNewestFirst(state), reader, options);
-  const { phase, status, byName = false } = options;
   const matches = yield* matchesOf(state, reader, options, slice);
-  const hasPhase = (lane: Lane): boolean =>
-    (phase ?? phaseOf(lane)) === phaseOf(lane) &&
-    (status === undefined || status === statusOfRun(phaseOf(lane)));
-  const wanted = new Map([...matches].filter(([lane]) => hasPhase(lane)));
-  const shown = byName ? latestOfLanes(state, wanted) : pageOf(state, wanted, options);
-  const views = new Set(shown.map((job) => viewOfJob(state, job)));
+  const wanted = wantedOf(matches, options, wall);
+  const shown = options.byName ? latestOfLanes(state, wanted) : pageOf(state, wanted, options);
+  const views = new Set(shown.map((job) => viewOfJob(state, job, isDue(job, wall))));
   const all = [...state.runs.values(), ...views].sort((a, b) => b.number - a.number);
   const list = listOfRuns(all, reader, options, (run) => views.has(run));
   if (list instanceof SkeinError) return list;
 
   const phases = { ...list.phases };
+  const states = { ...list.states };
   const hiddenByName = new Map<string, number>();
   let { count } = list;
   const shownByLane = Map.groupBy(shown, ({ lane }) => lane);
-  for (const [lane, { count: matching }] of matches) {
-    const hidden = matching - (shownByLane.get(lane)?.length ?? 0);
+  for (const [lane, matching] of matches) {
+    const listed = shownByLane.get(lane) ?? [];
+    const hidden = matching.count - listed.length;
+    const ready = countDue(lane, matching, wall) - listed.filter((job) => isDue(job, wall)).length;
     phases[phaseOf(lane)] += hidden;
-    if (!wanted.has(lane)) continue;
-    count += hidden;
+    if (ready > 0) states.ready = (states.ready ?? 0) + ready;
+    if (hidden > ready) states.delayed = (states.delayed ?? 0) + hidden - ready;
+    const unlisted = (wanted.get(lane)?.count ?? 0) - listed.length;
+    count += unlisted;
     const { name } = taskRunOf(lane.template);
-    hiddenByName.set(name, (hiddenByName.get(name) ?? 0) + hidden);
+    hiddenByName.set(name, (hiddenByName.get(name) ?? 0) + unlisted);
   }
   const groups = list.groups.map((group) => ({
     ...group,
     count: group.count + (hiddenByName.get(group.name) ?? 0),
   }));
-  return { ...list, count, phases, groups };
+  return { ...list, count, phases, states, groups };
+}
+
+/** Returns all stored jobs that a list with these filters counts. */
+export function* matchingJobs(
+  state: CellState,
+  options: Options,
+  { now, wall }: ListTime,
+  slice: Slice,
+): Generator<undefined, StoredJob[]> {
+  const matches = yield* matchesOf(state, recordReader(state, now), options, slice);
+  const wanted = wantedOf(matches, options, wall);
+  return [...wanted].flatMap(([{ jobs }, { found }]) => found ?? [...jobs.from()]);
+}
+
+/** Agrees with `Lane.countDue`. */
+export function isDue({ lane, dueAt }: StoredJob, wall: number): boolean {
+  return !lane.template.isTimed || dueAt <= wall;
+}
+
+function countDue(lane: Lane, { found }: Matches, wall: number): number {
+  return found?.filter((job) => isDue(job, wall)).length ?? lane.countDue(wall);
+}
+
+/** Applies the filters by phase, status and state. */
+function wantedOf(
+  matches: ReadonlyMap<Lane, Matches>,
+  { phase, status, state }: Options,
+  wall: number,
+): Map<Lane, Matches> {
+  const wanted = new Map<Lane, Matches>();
+  if (state !== undefined && state !== 'ready' && state !== 'delayed') return wanted;
+  for (const [lane, matching] of matches) {
+    if (phase !== undefined && phase !== phaseOf(lane)) continue;
+    if (status !== undefined && status !== statusOfRun(phaseOf(lane))) continue;
+    const due = countDue(lane, matching, wall);
+    const count =
+      state === undefined ? matching.count : state === 'ready' ? due : matching.count - due;
+    if (count === matching.count) wanted.set(lane, matching);
+    else if (count > 0) {
+      const found = (matching.found ?? [...lane.jobs.from()])
+        .filter((job) => isDue(job, wall) === (state === 'ready'))
+        .sort((a, b) => a.number - b.number);
+      wanted.set(lane, { count, found });
+    }
+  }
+  return wanted;
 }
 
 /** Returns the newest runs and stored jobs, without counting the others. */
@@ -87,7 +141,7 @@ function phaseOf({ template }: Lane): RunPhase {
   return template.hasDelay ? 'running' : 'queued';
 }
 
-/** Only a filter by time or a search in the inputs visits every job. */
+/** Only a filter by time or a search visits every job. */
 function* matchesOf(
   state: CellState,
   reader: Reader<RunRecord>,
@@ -100,29 +154,23 @@ function* matchesOf(
   const text = find.toLowerCase();
   const withId = new Set(text === '' ? [] : storedJobsWithPrefix(state, text, FEW_JOBS_MAX));
   const ofLane = filterOf({ ...options, submittedMin: 0, find: '' }, reader);
-  const hasText = filterOf({ ...options, submittedMin: 0 }, { ...reader, paramsOf: () => '' });
+  const search = new RunSearch(find, options.findGit);
   const filters = new Map<Lane, (job: StoredJob) => boolean>();
-  let visitsAll = false;
   for (const lane of state.backlog.lanes.values()) {
-    // Without its ID and parameters, the run of any job stands for the whole lane.
-    const sample = { ...runOfJob(state, lane.jobs.first!), runId: '' } as RunRecord;
+    // Apart from the time and the search, the run of any job stands for the whole lane.
+    const sample = runOfJob(state, lane.jobs.first!);
     if (!ofLane(sample, sample.spec.name)) continue;
-    const isFound = hasText(sample, sample.spec.name);
-    if (isFound && submittedMin === 0) {
-      matches.set(lane, { count: lane.jobs.size });
-      continue;
-    }
-    const hasInput = text.includes('=') ? inputFilter(lane, text) : undefined;
-    filters.set(
-      lane,
-      (job) => job.at >= submittedMin && (isFound || withId.has(job) || hasInput?.(job) === true),
-    );
-    visitsAll ||= isFound || hasInput !== undefined;
+    const test = find === '' || search.testForLane(state, lane);
+    if (test === true && submittedMin === 0) matches.set(lane, { count: lane.jobs.size });
+    else
+      filters.set(
+        lane,
+        (job) => job.at >= submittedMin && (test === true || withId.has(job) || test(job)),
+      );
   }
+  if (filters.size === 0) return matches;
   // The pages are copied, because entries are applied between the slices.
-  const pages = visitsAll
-    ? state.backlog.jobs.blocks.map(({ items }) => items.slice())
-    : [[...withId].sort((a, b) => a.number - b.number)];
+  const pages = state.backlog.jobs.blocks.map(({ items }) => items.slice());
   const found = new Map<Lane, StoredJob[]>();
   for (const page of pages) {
     for (const job of page)
@@ -131,13 +179,6 @@ function* matchesOf(
   }
   for (const [lane, jobs] of found) matches.set(lane, { count: jobs.length, found: jobs });
   return matches;
-}
-
-function inputFilter({ template }: Lane, text: string): (job: StoredJob) => boolean {
-  const run = taskRunOf(template);
-  const summaryWith = paramSummaryWith(run, 'input');
-  return ({ input }) =>
-    (input === undefined ? paramSummary(run) : summaryWith(input)).toLowerCase().includes(text);
 }
 
 /** Returns the job that the cursor names, and enough jobs after it to fill a page and begin the next. */

@@ -31,7 +31,13 @@ import { aheadOf } from '../../../core/cell/state/scheduling/groups.ts';
 import { publicIdOf } from '../../../core/cell/state/lineage/lineage.ts';
 import { queuedBehind } from '../../../core/cell/state/trigger-runs.ts';
 import { parseRunId } from '../../../core/cell/spec/run-id.ts';
-import { elapsesAt, openWaitsOf, timesOutAt, waitOf } from '../../../core/cell/waits/status.ts';
+import {
+  elapsesAt,
+  isDelayed,
+  openWaitsOf,
+  timesOutAt,
+  waitOf,
+} from '../../../core/cell/waits/status.ts';
 import { describeUser } from '../../../core/cell/state/users/user.ts';
 import { isQueued, startedUse } from '../../../core/cell/state/scheduling/queued-ahead.ts';
 import { commandField } from '../../../core/cell/state/names/exec-names.ts';
@@ -47,8 +53,12 @@ export function queueView(state: CellState, now: number, wall = now): QueueView 
   const runs = [...state.runs.values()].filter((run) => !isRunFinal(run.phase));
   const stored = jobSamples(state, wall);
   const all: Counted[] = [...runs.map((run) => ({ run, count: 1 })), ...stored];
+  // The modules of a delayed job wait for its time, and not for other modules.
+  const { delayedJobs = [], others = [] } = Object.groupBy(all, ({ run }) =>
+    isDelayed(run) ? 'delayedJobs' : 'others',
+  );
   const total = (phase: 'waiting' | 'ready' | 'claimed'): number =>
-    sumOf(all, (run) => shownCount(run, phase));
+    sumOf(others, (run) => shownCount(run, phase));
   const retained = (phase: 'succeeded' | 'failed'): number =>
     [...state.runs.values()].reduce((sum, run) => sum + shownCount(run, phase), 0);
   const pausedRuns = runs.filter((run) => run.paused !== null);
@@ -62,6 +72,7 @@ export function queueView(state: CellState, now: number, wall = now): QueueView 
   return {
     paused: state.queuePaused,
     runs: sumOf(all),
+    ...(delayedJobs.length > 0 && { delayedJobs: sumOf(delayedJobs) }),
     pausedRunsCount: pausedRuns.length,
     pausedRuns: pausedRuns
       .slice(0, RUNS_IN_QUEUE_SHOWN_MAX)
@@ -82,7 +93,7 @@ export function queueView(state: CellState, now: number, wall = now): QueueView 
       completed: retained('succeeded'),
       failed: retained('failed'),
     },
-    priorities: priorities(all),
+    priorities: priorities(others),
     // A task that is paused on purpose must not raise the alert for a slow queue.
     oldest: oldestReady(all.map(({ run }) => run).filter((run) => !hasPausedTask(state, run))),
     slots: slots(state),

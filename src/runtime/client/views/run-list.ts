@@ -6,8 +6,11 @@ import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import { SkeinError } from '../../../errors.ts';
 import type { RunGroup, RunList, RunListOptions, RunSummary } from '../../api.ts';
 import { RUNS_OF_GROUP_MAX } from '../../limits.ts';
-import { statusOfRun } from './views.ts';
-import type { RunRecord } from '../../../core/cell/state/state.ts';
+import { runSummary, statusOfRun } from './views.ts';
+import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
+import { shownState, type RunState } from '../../../core/text/run-states.ts';
+import { RunSearch } from './run-search.ts';
+import { stateOfRun } from './run-state.ts';
 
 /** The fields shared by run records and run views. */
 type Listed = Pick<
@@ -15,23 +18,33 @@ type Listed = Pick<
   'runId' | 'shortId' | 'phase' | 'submittedAt' | 'startedAt' | 'finishedAt'
 >;
 
-type GitNames = Readonly<Record<'branch' | 'tag' | 'commit', string>>;
-
 export interface Reader<R> {
   readonly nameOf: (run: R) => string;
-  readonly commandOf: (run: R) => string | undefined;
+  readonly stateOf: (run: R) => RunState;
   readonly isJob: (run: R) => boolean;
-  readonly paramsOf: (run: R) => string;
+  readonly matches: (run: R, search: RunSearch) => boolean;
   readonly triggerKindOf: (run: R) => string | undefined;
   readonly triggerNameOf: (run: R) => string | undefined;
-  readonly gitOf: (run: R) => GitNames | undefined;
   readonly summaryOf: (run: R) => RunSummary;
+}
+
+/** @param now The current log time in Unix milliseconds. */
+export function recordReader(state: CellState, now: number): Reader<RunRecord> {
+  return {
+    nameOf: ({ spec }) => spec.name,
+    stateOf: (run) => stateOfRun(state, run, now),
+    isJob: ({ spec }) => spec.job !== undefined,
+    matches: (run, search) => search.matchesRun(state, run),
+    triggerKindOf: ({ spec }) => spec.trigger?.kind,
+    triggerNameOf: ({ spec }) => spec.trigger?.name,
+    summaryOf: (run) => runSummary(state, run, now),
+  };
 }
 
 /**
  * Filters runs, and returns one page of them or their groups by pipeline name.
  * @param runs All runs, newest first.
- * @param isChosen Whether a run has passed the filters already, apart from its phase.
+ * @param isChosen Whether a run has passed the filters already, apart from its phase and state.
  */
 export function listOfRuns<R extends Listed>(
   runs: Iterable<R>,
@@ -39,10 +52,11 @@ export function listOfRuns<R extends Listed>(
   options: Omit<RunListOptions, 'consistency' | 'signal'>,
   isChosen?: (run: R) => boolean,
 ): RunList | SkeinError {
-  const { phase, status, after = '', limit, byName = false, jobsOnly = false } = options;
-  const { nameOf, isJob, summaryOf } = reader;
+  const { phase, state, status, after = '', limit, byName = false, jobsOnly = false } = options;
+  const { nameOf, stateOf, isJob, summaryOf } = reader;
   const fits = filterOf(options, reader);
   const phases = { queued: 0, running: 0, paused: 0, succeeded: 0, failed: 0, cancelled: 0 };
+  const states: Partial<Record<RunState, number>> = {};
   const page: R[] = [];
   const groups = new Map<string, Group>();
   let count = 0;
@@ -51,7 +65,10 @@ export function listOfRuns<R extends Listed>(
   for (const run of runs) {
     const name = nameOf(run);
     if (isChosen?.(run) !== true && (!fits(run, name) || (jobsOnly && !isJob(run)))) continue;
+    const own = stateOf(run);
     phases[run.phase] += 1;
+    states[own] = (states[own] ?? 0) + 1;
+    if (state !== undefined && own !== state) continue;
     if (phase !== undefined && run.phase !== phase) continue;
     if (status !== undefined && statusOfRun(run.phase) !== status) continue;
     count += 1;
@@ -68,6 +85,7 @@ export function listOfRuns<R extends Listed>(
   return {
     count,
     phases,
+    states,
     runs: page.map(summaryOf),
     next: hasMore ? (page.at(-1)?.runId ?? '') : '',
     groupsCount: groups.size,
@@ -79,12 +97,11 @@ export function listOfRuns<R extends Listed>(
 export function listOfViews(runs: Iterable<RunSummary>, options: RunListOptions): RunList {
   const reader: Reader<RunSummary> = {
     nameOf: ({ name }) => name,
-    commandOf: ({ command }) => command,
+    stateOf: shownState,
     isJob: ({ job }) => job !== undefined,
-    paramsOf: ({ paramSummary }) => paramSummary ?? '',
+    matches: (run, search) => search.matchesSummary(run),
     triggerKindOf: ({ trigger }) => trigger?.kind,
     triggerNameOf: ({ trigger }) => trigger?.name,
-    gitOf: ({ git }) => git,
     summaryOf: (run) => run,
   };
   const found = listOfRuns(runs, reader, options);
@@ -101,27 +118,15 @@ export function filterOf<R extends Listed>(
     triggers,
     submittedMin = 0,
   }: Pick<RunListOptions, 'name' | 'find' | 'findGit' | 'trigger' | 'triggers' | 'submittedMin'>,
-  { commandOf, paramsOf, triggerKindOf, triggerNameOf, gitOf }: Reader<R>,
+  { matches, triggerKindOf, triggerNameOf }: Reader<R>,
 ): (run: R, name: string) => boolean {
-  const wanted = find.toLowerCase();
-  const isParam = wanted.includes('=');
+  const search = new RunSearch(find, findGit);
   return (run, own) =>
     run.submittedAt >= submittedMin &&
     (name === '*' || fitsPattern(own, name)) &&
     (trigger === undefined || (triggerKindOf(run) ?? 'manual') === trigger) &&
     (triggers === undefined || triggers.includes(triggerNameOf(run) ?? '')) &&
-    (wanted === '' ||
-      own.toLowerCase().includes(wanted) ||
-      commandOf(run)?.toLowerCase().includes(wanted) === true ||
-      run.runId.startsWith(wanted) ||
-      (findGit && fitsGit(gitOf(run), wanted)) ||
-      (isParam && paramsOf(run).toLowerCase().includes(wanted)));
-}
-
-function fitsGit(git: GitNames | undefined, wanted: string): boolean {
-  if (git === undefined) return false;
-  const names = [git.branch, git.tag];
-  return git.commit.startsWith(wanted) || names.some((name) => name.toLowerCase().includes(wanted));
+    (find === '' || matches(run, search));
 }
 
 /** Matches a `*` pattern without a regular expression, which could backtrack for a long time. */

@@ -4,26 +4,12 @@ import {
   queueNameOf,
   taskOfJob,
 } from '../../../core/cell/state/scheduling/task-queues.ts';
-import {
-  countOf,
-  isRunFinal,
-  type CellState,
-  type ModuleRecord,
-  type RunRecord,
-  type Writable,
-} from '../../../core/cell/state/state.ts';
-import {
-  elapsesAt,
-  isDelay,
-  isDelayed,
-  openWaitsOf,
-  waitsOf,
-} from '../../../core/cell/waits/status.ts';
+import { isRunFinal, type CellState, type Writable } from '../../../core/cell/state/state.ts';
+import { isDelayed } from '../../../core/cell/waits/status.ts';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import type { PipelineCounts, QueueCounts, TaskCounts } from '../../api.ts';
-import { shownCount } from './views.ts';
+import { mayBeJob, stateOfRun } from './run-state.ts';
 import { deployedTaskOf } from '../../../core/cell/occasions/deployed-task.ts';
-import { openFailureIdOf } from '../../../core/cell/state/requests/repairs.ts';
 import { jobSamples } from '../../../core/cell/job-views/samples.ts';
 import { jobWarnings } from './job-warnings.ts';
 import { backlogLoad } from '../../../core/cell/rules/backlog/accept.ts';
@@ -53,16 +39,16 @@ export function queueCounts(state: CellState, now: number, wall = now): QueueCou
   for (const name of state.tables.triggers.rows.keys())
     if (deployedTaskOf(state, name) !== undefined) taskNamed(name);
   for (const name of state.tables.taskPauses.rows.keys()) taskNamed(name);
-  const failed: RunRecord[] = [];
   const retrying = new Map<string, number>();
   for (const run of state.runs.values()) {
-    if (run.phase === 'failed') failed.push(run);
     if (isRunFinal(run.phase)) continue;
     const task = taskOfJob(run);
     let isExecuting = run.phase !== 'queued';
     if (task !== undefined) {
-      const jobState = stateOfJob(run, now);
-      taskNamed(task, run.spec.name)[jobState] += 1;
+      const counts = taskNamed(task, run.spec.name);
+      const jobState = stateOfRun(state, run, now);
+      if (jobState === 'executing' || jobState === 'ready' || jobState === 'delayed')
+        counts[jobState] += 1;
       isExecuting = jobState === 'executing';
       if (jobState === 'delayed' && !isDelayed(run))
         retrying.set(task, (retrying.get(task) ?? 0) + 1);
@@ -75,15 +61,10 @@ export function queueCounts(state: CellState, now: number, wall = now): QueueCou
     pipelineNamed(run.spec.name).pending += count;
     if (isDue) due += count;
   }
-  // A job whose reruns have failed too counts once.
-  const counted = new Set<string>();
-  for (const run of failed) {
-    const task = tasks.get(queueNameOf(run.spec));
-    if (task === undefined || !mayBeJob(run)) continue;
-    const id = openFailureIdOf(state, run);
-    if (id === undefined || counted.has(id)) continue;
-    task.failed += 1;
-    counted.add(id);
+  for (const run of state.finished.values()) {
+    const task = run.phase === 'failed' ? tasks.get(queueNameOf(run.spec)) : undefined;
+    if (task !== undefined && mayBeJob(run) && stateOfRun(state, run, now) === 'failed')
+      task.failed += 1;
   }
   const sorted = [...tasks.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
   return {
@@ -92,24 +73,4 @@ export function queueCounts(state: CellState, now: number, wall = now): QueueCou
     load: backlogLoad(state.backlog),
     warnings: jobWarnings(state, { tasks: sorted, retrying, due }, now),
   };
-}
-
-export function stateOfJob(run: RunRecord, now: number): 'executing' | 'ready' | 'delayed' {
-  if (shownCount(run, 'claimed') > 0) return 'executing';
-  // The leader ends an open delay when it is due, so this node's clock has no say.
-  return openWaitsOf(run).some(isDelay) || delayedUntil(run) > now ? 'delayed' : 'ready';
-}
-
-/** Returns when a job's `delay` or the backoff before its next attempt ends, or 0 if it has neither. */
-export function delayedUntil(run: RunRecord): number {
-  if (isDelayed(run)) return elapsesAt(waitsOf(run).find(isDelay)!);
-  if (countOf(run, 'ready') === 0 || countOf(run, 'claimed') > 0) return 0;
-  const earliest = (time: number, { phase, notBefore }: ModuleRecord): number =>
-    phase === 'ready' ? Math.min(time, notBefore) : time;
-  return run.modules.reduce(earliest, Infinity);
-}
-
-/** A finished job keeps only this sign: it is named after one of its modules. */
-function mayBeJob({ spec }: RunRecord): boolean {
-  return spec.modules.some(({ name }) => name === spec.name);
 }

@@ -76,6 +76,7 @@ import { reportedNote } from '../../../core/cell/state/names/titled-note.ts';
 import { awaitsFirstRow } from '../../../core/cell/state/lists/row-waits.ts';
 import { rerunsOf } from '../../../core/cell/state/requests/facts.ts';
 import { failureIdOf, repairOf } from '../../../core/cell/state/requests/repairs.ts';
+import { delayedUntil, stateOfRun } from './run-state.ts';
 
 export function statusOfRun(phase: RunPhase): Status {
   switch (phase) {
@@ -135,7 +136,8 @@ export function shownCount(run: RunRecord, phase: ModulePhase): number {
   return phase === 'claimed' ? count - queuedCount(run) : count;
 }
 
-export function runSummary(state: CellState, run: RunRecord): RunSummary {
+/** @param now The current log time in Unix milliseconds. */
+export function runSummary(state: CellState, run: RunRecord, now = state.now): RunSummary {
   const count = (phase: ModulePhase): number => shownCount(run, phase);
   return {
     runId: run.runId,
@@ -145,6 +147,7 @@ export function runSummary(state: CellState, run: RunRecord): RunSummary {
     ...(run.spec.watched === true && { watched: true }),
     ...(run.streams && { streams: true }),
     phase: run.phase,
+    ...stateFields(state, run, now),
     status: statusOfRun(run.phase),
     submittedAt: run.submittedAt,
     startedAt: run.startedAt,
@@ -176,6 +179,16 @@ export function runSummary(state: CellState, run: RunRecord): RunSummary {
       kept: { ...keepOf(state, run)!, ...(isDeletedElsewhere(state, run) && { isDeleted: true }) },
     }),
   };
+}
+
+function stateFields(
+  state: CellState,
+  run: RunRecord,
+  now: number,
+): Pick<RunSummary, 'state' | 'dueAt'> {
+  const shown = stateOfRun(state, run, now);
+  if (shown === run.phase) return {};
+  return { state: shown, ...(shown === 'delayed' && { dueAt: delayedUntil(run) }) };
 }
 
 function repairFields(state: CellState, run: RunRecord): Pick<RunSummary, 'failureId' | 'repair'> {

@@ -14,6 +14,7 @@ import { statusOf } from '../module-status.ts';
 import { stateOf, type RunModel } from '../run-model.ts';
 import { changes } from '../run-store.ts';
 import { Progress, WaitingReason } from './notices.tsx';
+import { hasLiveTimes } from '../run-store.ts';
 
 export function closeDrawer(): void {
   setQuery({ module: '', pane: '', service: '' }, true);
@@ -52,7 +53,7 @@ export function DrawerHead({
     model.attempts[position]!,
   ];
   const length =
-    state === 'running' && startedAt !== 0
+    state === 'running' && startedAt !== 0 && hasLiveTimes.value
       ? Math.floor((now.value - startedAt) / 1000) * 1000
       : model.durations[position]!;
   const { exitCode = null, error, note = '', requiresAdvice = [] } = module ?? {};

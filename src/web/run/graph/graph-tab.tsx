@@ -8,6 +8,8 @@ import type { TabProps } from '../run-model.ts';
 import { changes } from '../run-store.ts';
 import { Graph } from './graph.tsx';
 import { QueuedModules } from './queued-modules.tsx';
+import { now } from '../../api/cluster.ts';
+import { withLocalTimes } from '../../ui/format.ts';
 
 const FailuresPart = lazy(() => import('./failures.tsx'));
 const SummariesPart = lazy(() => import('./summaries.tsx'));
@@ -30,7 +32,7 @@ export function GraphTab({ model, table: { run, cleansUp, summaries }, chosen }:
         </Banner>
       ) : run.reason === '' || run.reason === run.phase || isExplained ? null : (
         <Banner state={status} title={statuses[status][2]}>
-          <InlineCodeText text={run.reason} />
+          <InlineCodeText text={isLive ? withLocalTimes(run.reason, now.peek()) : run.reason} />
         </Banner>
       )}
       {hasWaits ? <WaitsPart>{({ Waits }) => <Waits model={model} run={run} />}</WaitsPart> : null}

@@ -14,6 +14,7 @@ import {
   type Row,
   type Sweep,
 } from './sweep.ts';
+import { hasLiveTimes } from '../run-store.ts';
 
 /** These heights are set in the style sheet. */
 const ROW_PX = 39;
@@ -190,7 +191,7 @@ function LiveCells({ row, items, tag }: { row: Row; items: Items; tag: string })
   const { status, word, percent, message } = statusOf(items, row);
   const startedAt = model.startedAt[position] ?? 0;
   const ms =
-    status === 'running' && startedAt > 0
+    status === 'running' && startedAt > 0 && hasLiveTimes.value
       ? Math.floor((nodeNow() - startedAt) / 1000) * 1000
       : row.durationMs;
   const hasRun = status !== 'queued' && status !== 'pending' && row.phase !== 'cached';

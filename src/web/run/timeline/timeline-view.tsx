@@ -12,7 +12,7 @@ import { Icon } from '../../ui/icon.tsx';
 import { Chart } from '../chart.tsx';
 import { useMatching } from '../module-filter.ts';
 import type { RunModel } from '../run-model.ts';
-import { changes } from '../run-store.ts';
+import { changes, hasLiveTimes } from '../run-store.ts';
 import { useProgress } from '../use-progress.ts';
 import { Bars } from './bars.ts';
 import { criticalPath } from './critical-path.ts';
@@ -67,8 +67,11 @@ export function TimelineView({
   const positions = useMatching(model);
   const isByModule = query('rows') === 'steps';
   const isFolded = query('idle') === 'folded';
+  // The bars stop growing while the run is stalled.
+  const shownNow = useRef(nodeNow());
   const { times, path, outlook } = useMemo(() => {
-    const now = nodeNow();
+    if (hasLiveTimes.value) shownNow.current = nodeNow();
+    const now = shownNow.current;
     if (progress !== undefined) model.begun(progress.report);
     const times = timesOf(model, now);
     const until = isLive ? Math.max(now, times.end) : times.end;

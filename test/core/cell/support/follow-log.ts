@@ -175,6 +175,7 @@ function compare(
     case 'taskPause':
     case 'promote':
     case 'cancelJobs':
+    case 'cancelRuns':
     case 'expire':
     case 'backfill':
     case 'backfillCancel':

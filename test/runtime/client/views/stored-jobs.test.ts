@@ -39,9 +39,11 @@ function assertSame(view: (cell: BacklogCell) => unknown): void {
   assert.deepEqual(view(stored), view(asRuns));
 }
 
+const context = (): object => ({});
+
 function listed({ state }: BacklogCell, argument: object): RunList {
   return runToCompletion((slice) =>
-    runQueries.runs.answer(state, argument, { slice } as never),
+    runQueries.runs.answer(state, argument, { slice, context } as never),
   ) as RunList;
 }
 
@@ -66,12 +68,16 @@ test('lists, their filters and their pages include stored jobs', () => {
     { status: 'running' },
     { trigger: 'schedule' },
     { find: 'mai' },
-    { find: 'input={"user":1' },
+    { find: '{"user":1' },
+    { find: 'user=1' },
+    { state: 'delayed' },
+    { state: 'ready', find: 'user' },
+    { state: 'failed' },
     { find: some.shortId },
     { find: some.shortId.slice(0, 1) },
     { submittedMin: some.submittedAt },
     { byName: true },
-    { byName: true, find: 'input=' },
+    { byName: true, find: 'user' },
   ])
     assertSame((cell) => {
       const pages = [listed(cell, { list: { limit: 7, ...filter } })];
@@ -84,10 +90,13 @@ test('lists, their filters and their pages include stored jobs', () => {
 
 test('a search of the inputs yields, and lists a job once if it is promoted meanwhile', () => {
   const cell = cellWithJobs(0);
-  const argument = { list: { limit: 100, find: 'input=' } };
+  const argument = { list: { limit: 100, find: 'user' } };
   const ids = ({ runs }: RunList): string[] => runs.map(({ runId }) => runId);
   const expected = ids(listed(cell, argument));
-  const search = runQueries.runs.answer(cell.state, argument, { slice: new Slice(1) } as never);
+  const search = runQueries.runs.answer(cell.state, argument, {
+    slice: new Slice(1),
+    context,
+  } as never);
   assert.equal(search.next().done, false);
   cell.promote(cell.state.backlog.jobs.last!.number);
   assert.deepEqual(ids(runToCompletion(() => search) as RunList), expected);

@@ -56,7 +56,7 @@ export function cancelJobs(state: CellState, command: CommandOf<'cancelJobs'>): 
 }
 
 /** Keeps a job's key and IDs for as long as its cancelled run would stay by default. */
-function keepCancelled(state: CellState, job: StoredJob, cancel: JobCancel): void {
+export function keepCancelled(state: CellState, job: StoredJob, cancel: JobCancel): void {
   if (mutant(state.hooks, 'cancelled-key-forgotten')) return;
   const requestKey = requestKeyOf(job);
   const [until, addedAt] = [state.now + KEEP_KEYS_DEFAULT_MS, state.appliedIndex];
@@ -70,7 +70,7 @@ function keepCancelled(state: CellState, job: StoredJob, cancel: JobCancel): voi
 }
 
 /** Whether a merge could bring a job back unless its run says that it was cancelled. */
-function needsCancelledRun(state: CellState, { number }: StoredJob): boolean {
+export function needsCancelledRun(state: CellState, { number }: StoredJob): boolean {
   if (state.lineage.divergedCells.size === 0) return false;
   return originsOf(state, number).some((home) => !hasSeen(state, home));
 }
@@ -104,12 +104,16 @@ function storedJobsOf(
   return found;
 }
 
-function waitingRunsOf({ runs }: CellState, { task, acceptedBy }: JobSelection): RunRecord[] {
+function waitingRunsOf(
+  { runs, level }: CellState,
+  { task, acceptedBy }: JobSelection,
+): RunRecord[] {
+  const sparesQueued = supports(level, 'queuedJobsSpared');
   return [...runs.values()].filter(
     (run) =>
       isWanted(run) &&
       run.submittedAt <= acceptedBy &&
-      countOf(run, 'claimed') === queuedCount(run) &&
+      countOf(run, 'claimed') === (sparesQueued ? 0 : queuedCount(run)) &&
       taskOfJob(run) === task,
   );
 }

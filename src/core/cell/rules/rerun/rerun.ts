@@ -56,6 +56,8 @@ import { independentNeeds } from '../../spec/lists/independent-rows.ts';
 import { repairedProblem, unlessRepaired, withRepairs } from '../../state/requests/repairs.ts';
 import { withContinuedKeys, withOwnKeys } from './continued-keys.ts';
 import { numberOfEntry } from '../../batches/numbers.ts';
+import type { Wait } from '../../../../records/automation/wait.ts';
+import { isDelay, waitOf, waitsOf } from '../../waits/status.ts';
 
 type Rerun = CommandOf<'rerun'>;
 
@@ -202,7 +204,12 @@ function specOfRerun(spec: RunSpec, before: RunRecord, command: Rerun): RunSpec 
   } = spec;
   const rest = {
     ...same,
-    modules: changed(spec.modules, withoutDelay),
+    modules: changed(spec.modules, (module) =>
+      withDelay(
+        module,
+        command.keepsDueTime === true ? dueTimeAhead(before, command.now) : undefined,
+      ),
+    ),
     ...(command.keepFailed === true && { keepFailed: true }),
     ...(command.noCache === true && { noCache: true }),
   };
@@ -224,12 +231,25 @@ function specOfRerun(spec: RunSpec, before: RunRecord, command: Rerun): RunSpec 
   return { ...rest, resumes: { run: resumes.run, modules: [], stale } };
 }
 
-/** The module stays, because a rerun pairs its modules with the earlier ones by position. */
-function withoutDelay(module: ModuleSpec): ModuleSpec {
+/** Returns what remains of the delay of a job that ended before it was due. */
+function dueTimeAhead(before: RunRecord, now: number): Delay | undefined {
+  const module = waitsOf(before).find(isDelay);
+  if (module === undefined || module.phase === 'succeeded') return undefined;
+  const { dueAt, durationMs } = waitOf(module)!;
+  const remainingMs = Math.ceil(before.submittedAt + durationMs - now);
+  // The wall clock decides if there is a due time, so log time must not remove the delay.
+  if (dueAt !== undefined) return { durationMs: Math.max(1, remainingMs), dueAt };
+  return remainingMs > 0 ? { durationMs: remainingMs } : undefined;
+}
+
+type Delay = Pick<Wait, 'durationMs' | 'dueAt'>;
+
+/** Without a delay the module stays, because a rerun pairs its modules with the earlier ones by position. */
+function withDelay(module: ModuleSpec, delay: Delay = { durationMs: 0 }): ModuleSpec {
   const { wait } = module;
   if (wait?.isDelay !== true) return module;
   const { dueAt: _dueAt, ...rest } = wait;
-  return { ...module, durationMs: 0, wait: { ...rest, durationMs: 0 } };
+  return { ...module, durationMs: delay.durationMs, wait: { ...rest, ...delay } };
 }
 
 interface Earlier {

@@ -69,6 +69,7 @@ function reasonOf(command: Command): string | undefined {
     case 'runPause':
     case 'taskPause':
     case 'cancelJobs':
+    case 'cancelRuns':
       return command.reason;
     case 'trigger':
       return command.action === 'pause'

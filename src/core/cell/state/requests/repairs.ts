@@ -88,14 +88,6 @@ export function isRepaired(state: CellState, run: RunRecord): boolean {
   return rows.size > 0 && failureIdsOf(state, run).some((id) => rows.has(id));
 }
 
-/** Returns the failure ID of a failed or cancelled run, unless it has a `repairOf`. */
-export function openFailureIdOf(state: CellState, run: RunRecord): string | undefined {
-  const ids = failureIdsOf(state, run);
-  const hasRepair = (id: string): boolean =>
-    state.tables.repairedRuns.rows.has(id) || state.liveByLabel.has(`repairs ${id}`);
-  return ids.some(hasRepair) ? undefined : ids[0];
-}
-
 /** Returns the rerun of a run's failures that has succeeded, or else is unfinished. */
 export function repairOf(state: CellState, run: RunRecord): Repair | undefined {
   if (run.phase === 'succeeded') return repairOfTolerated(state, run);

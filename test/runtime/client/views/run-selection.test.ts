@@ -1,0 +1,173 @@
+/** The states and the search of a list of runs, and which of its runs an action then touches. */
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { jobOptionDigest } from '../../../../src/core/cell/spec/job-settings.ts';
+import { runToCompletion } from '../../../../src/core/lib/slice.ts';
+import { shownState, type BulkAction } from '../../../../src/core/text/run-states.ts';
+import { SkeinError } from '../../../../src/errors.ts';
+import type { RunList } from '../../../../src/runtime/api.ts';
+import { runQueries } from '../../../../src/runtime/client/queries/runs.ts';
+import {
+  selectRuns,
+  type RunFilter,
+  type SelectedRuns,
+} from '../../../../src/runtime/client/views/run-selection.ts';
+import { queueCounts } from '../../../../src/runtime/client/views/task-counts.ts';
+import { BacklogCell } from '../../../core/cell/support/backlog-cell.ts';
+import { failed } from '../../../core/cell/support/cells.ts';
+import { isWhole } from '../../../core/cell/support/halves.ts';
+
+const HOUR_MS = 3_600_000;
+const AS_RUN = { storeFrom: 9000 };
+
+function listed({ state, now }: BacklogCell, filter: RunFilter = {}): RunList {
+  const argument = { list: { limit: 100, ...filter } };
+  const context = (): object => ({ now });
+  return runToCompletion((slice) =>
+    runQueries.runs.answer(state, argument, { slice, context } as never),
+  ) as RunList;
+}
+
+/** Counts the runs now, and returns the function that selects them later. */
+function counted(cell: BacklogCell, action: BulkAction, filter: RunFilter) {
+  const asOf = listed(cell, filter).asOf!;
+  return (later = cell): SelectedRuns | SkeinError => {
+    const time = { now: later.now, wall: later.now };
+    return runToCompletion((slice) =>
+      selectRuns(later.state, { action, asOf, filter }, time, slice),
+    );
+  };
+}
+
+function idleOf(selected: SelectedRuns | SkeinError): readonly string[] {
+  if (selected instanceof SkeinError) throw selected;
+  return selected.idle;
+}
+
+function rerun(cell: BacklogCell, run: number, keepsDueTime = false): number {
+  const requestKey = `rerun ${cell.index}`;
+  const reply = cell.apply({
+    type: 'rerun',
+    requestKey,
+    run,
+    failedOnly: true,
+    modules: [],
+    keepsDueTime,
+  });
+  assert.ok(reply.type === 'run', JSON.stringify(reply));
+  cell.apply({ type: 'waits', runs: [reply.run] });
+  return reply.run;
+}
+
+test('lists and the queue give each job the same state', () => {
+  const cell = new BacklogCell();
+  const [repaired, failedTwice] = [cell.start().run, cell.start().run];
+  for (const run of [repaired, failedTwice]) cell.finish(run, failed());
+  cell.finish(rerun(cell, repaired));
+  cell.finish(rerun(cell, failedTwice), failed());
+  for (let count = 0; count < 2; count++) cell.start({ delayMs: HOUR_MS, debounce: 'ada' });
+  cell.start();
+  cell.claim(cell.start(AS_RUN).run, 0, cell.session);
+  const expected = { executing: 1, ready: 1, delayed: 1, failed: 1 };
+  const states = { ...expected, replaced: 1, rerun: 1, repaired: 1, succeeded: 1 };
+  assert.deepEqual(listed(cell).states, states);
+  assert.partialDeepStrictEqual(queueCounts(cell.state, cell.now).tasks, [expected]);
+  for (const state of Object.keys(states) as (keyof typeof states)[])
+    assert.deepEqual(listed(cell, { state }).runs.map(shownState), [state]);
+  cell.now += 2 * HOUR_MS;
+  assert.equal(listed(cell, { state: 'ready' }).count, 2);
+});
+
+for (const [form, start] of [
+  ['runs', AS_RUN],
+  ['stored jobs', {}],
+] as const)
+  test(`finds ${form} by input, whole value, key and unique value`, () => {
+    const cell = new BacklogCell();
+    for (const customer of [1, 1, 2, 10, 12, 100])
+      cell.start({ ...start, input: JSON.stringify({ customer }) });
+    const input = JSON.stringify({ user: { id: 'W 1' }, tags: ['a"b'] });
+    const unique = jobOptionDigest('./jobs.ts', 'mail', 'page-7');
+    const { run } = cell.start({ ...start, input, unique, key: 'order-7' });
+    const counts = (...texts: string[]): number[] =>
+      texts.map((find) => listed(cell, { find }).count);
+    assert.deepEqual(
+      counts('customer=1', 'customer=', 'stomer=1', 'user=w 1', 'order-'),
+      [2, 0, 0, 0, 0],
+    );
+    const matching = ['w 1', 'id=w 1', 'user.id=W 1', 'tags=a"b', 'order-7', 'page-7'];
+    assert.deepEqual(counts(...matching), [1, 1, 1, 1, 1, 1]);
+    cell.finish(run, {
+      ...failed(),
+      error: { code: 'MODULE_FAILED', message: 'No route: status=503' },
+    });
+    assert.deepEqual(counts(...matching, 'no ROUTE', 'status=503'), [1, 1, 1, 1, 1, 1, 1, 1]);
+    assert.deepEqual(counts('status=50'), [0]);
+  });
+
+test('selects no job that was accepted, fell due or failed after the count', () => {
+  const cell = new BacklogCell();
+  const [early, late] = [cell.start(), cell.start()];
+  cell.finish(early.run, failed());
+  const ready = cell.start();
+  cell.start({ delayMs: 10 });
+  const waiting = counted(cell, 'cancel', { state: 'ready' });
+  const failures = counted(cell, 'rerun', { state: 'failed' });
+  // This job has the same log time as the count.
+  cell.start();
+  cell.now += 20;
+  cell.finish(late.run, failed());
+  assert.deepEqual(idleOf(waiting()), [ready.runId]);
+  assert.deepEqual(idleOf(failures()), [early.runId]);
+});
+
+test('refuses a count of another cell, or one that is too low', () => {
+  const cell = new BacklogCell();
+  const { run } = cell.start(AS_RUN);
+  cell.apply({ type: 'runPause', run, on: true, reason: '' });
+  const select = counted(cell, 'cancel', { state: 'ready' });
+  assert.match(String(select(cell.split('other' as never)) as SkeinError), /split or merged/);
+  cell.apply({ type: 'runPause', run, on: false, reason: '' });
+  assert.match(String(select() as SkeinError), /more runs have come to match/);
+});
+
+test('the reducer spares a job that has started since the count, or is claimed ahead', () => {
+  const cell = new BacklogCell();
+  const jobs = [cell.start(AS_RUN), cell.start(AS_RUN), cell.start(AS_RUN), cell.start()];
+  const idleSince = cell.now;
+  cell.claim(jobs[0]!.run, 0, cell.session);
+  const claims = [{ run: jobs[1]!.run, module: 0, session: cell.session }];
+  assert.notDeepEqual(cell.apply({ type: 'claimBatch', claims, ahead: true }), {
+    type: 'claims',
+    fences: [0],
+  });
+  const runs = [...jobs.map(({ runId }) => runId), 'latest'];
+  cell.start(AS_RUN);
+  cell.apply({ type: 'cancelRuns', runs, idleSince, dropsJobs: false, reason: '' });
+  const phases = (): string[] =>
+    listed(cell)
+      .runs.map(({ phase }) => phase)
+      .toReversed();
+  assert.deepEqual(
+    phases().map((phase) => phase === 'cancelled'),
+    [false, false, true, true, false],
+  );
+  cell.cancelWaiting();
+  assert.deepEqual(
+    phases().map((phase) => phase === 'cancelled'),
+    [false, false, true, true, true],
+  );
+  isWhole(cell);
+});
+
+test('only a rerun with `keepsDueTime` keeps the time of a job that was not due', () => {
+  for (const keepsDueTime of [true, false]) {
+    const cell = new BacklogCell();
+    const { run } = cell.start({ delayMs: HOUR_MS });
+    const { dueAt } = listed(cell).runs[0]!;
+    cell.now += 1000;
+    cell.apply({ type: 'cancel', run, reason: '' });
+    rerun(cell, run, keepsDueTime);
+    assert.equal(listed(cell).runs[0]!.dueAt, keepsDueTime ? dueAt : undefined);
+  }
+});
