@@ -27,6 +27,8 @@ export class Chronicle {
   readonly #cluster: Cluster;
   readonly #tell: Tell;
   /** The cell and term of each node that considers itself leader, by node name. */
+  /** The request key of each run that has begun or ended, by its ID. */
+  readonly #requestKeys = new Map<string, string>();
   readonly #leading = new Map<string, { readonly cell: CellId; readonly term: number }>();
   /** Virtual time in ms at which the last leader was lost. Undefined while there is a leader. */
   #leaderlessSince: number | undefined;
@@ -222,22 +224,24 @@ export class Chronicle {
   }
 
   #begins(run: RunRecord | undefined): void {
-    if (run !== undefined)
-      this.#tell('run', `${run.spec.name} starts with ${steps(run.modules.length)}.`);
+    if (run === undefined) return;
+    this.#requestKeys.set(run.runId, run.requestKey);
+    this.#tell('run', `${run.spec.name} starts with ${steps(run.modules.length)}.`);
   }
 
   #ends(run: RunRecord | undefined, leader: string): void {
     if (run === undefined) return;
-    const executions = new Map<number, number>();
-    for (const { runId, module } of this.#cluster.ledger.records())
-      if (runId === run.runId) executions.set(module, (executions.get(module) ?? 0) + 1);
-    const repeated = [...executions.values()].filter((times) => times > 1).length;
+    this.#requestKeys.set(run.runId, run.requestKey);
+    // Each side of a partition can have the run under an ID of its own.
+    const records = [...this.#cluster.ledger.records()].filter(
+      ({ runId }) => this.#requestKeys.get(runId) === run.requestKey,
+    );
+    const byModule = [...Map.groupBy(records, ({ name }) => name).values()];
+    const repeated = byModule.filter(({ length }) => length > 1).length;
+    const doubled = byModule.filter((all) => all.filter(({ ok }) => ok).length > 1).length;
     const side = this.#leading.size > 1 ? ` on the side of ${leader}` : '';
     const took = `${seconds(run.finishedAt - run.submittedAt)}${side}`;
-    const twice =
-      repeated === 0
-        ? 'No module had to run twice.'
-        : `${steps(repeated)} had to restart, and ${repeated === 1 ? 'was' : 'each was'} recorded once.`;
+    const twice = repeatsText(repeated, doubled, this.#leading.size > 1);
     this.#tell(
       'run',
       run.phase === 'succeeded'
@@ -296,4 +300,14 @@ function steps(count: number): string {
 
 function seconds(ms: number): string {
   return `${(ms / 1000).toFixed(1)} s`;
+}
+
+/** @param doubled How many of the repeated modules have run to their end more than once. */
+function repeatsText(repeated: number, doubled: number, isSplit: boolean): string {
+  if (doubled > 0) return `${steps(doubled)} ran twice.`;
+  if (repeated > 0)
+    return `${steps(repeated)} had to restart, and ${repeated === 1 ? 'was' : 'each was'} recorded once.`;
+  return isSplit
+    ? 'If the other side has it too, its modules run twice.'
+    : 'No module had to run twice.';
 }

@@ -112,9 +112,11 @@ function Details({ operation, schemas }: { operation: ApiOperation; schemas: Sch
   const { parameters, body, answer, status: code } = operation;
   const [newest] = runs.value ?? [];
   // Use a real node and run in the example, so that the command works when pasted.
-  const known = {
+  const typed = useSignal<Readonly<Record<string, string>>>({});
+  const known: Readonly<Record<string, string>> = {
     ...(status.value && { node: status.value.node.name }),
     ...(newest && { run: newest.shortId }),
+    ...typed.value,
   };
   const takes: Field[] = [
     ...parameters.map(({ name, in: place, schema }) => ({
@@ -128,9 +130,30 @@ function Details({ operation, schemas }: { operation: ApiOperation; schemas: Sch
   const example = answer?.[0] === 'application/json' ? schemas.example(answer[1]) : undefined;
   return (
     <div class="operation">
+      <div class="row wrap">
+        {parameters
+          .filter((parameter) => parameter.in === 'path')
+          .map(({ name, example: suggested }) => (
+            <label key={name} class="field small">
+              <span class="muted">{name}</span>
+              <input
+                value={known[name] ?? ''}
+                placeholder={suggested}
+                spellcheck={false}
+                autocapitalize="off"
+                onInput={({ currentTarget }) =>
+                  (typed.value = { ...typed.value, [name]: currentTarget.value })
+                }
+              />
+            </label>
+          ))}
+      </div>
       <Curl text={curlOf(operation, schemas, location.origin, known)} />
       {operation.method === 'GET' && answer?.[0] === 'application/json' ? (
-        <Ask path={pathOf(operation, known)} />
+        <Ask
+          path={pathOf(operation, known)}
+          missing={parameters.find((one) => one.in === 'path' && !known[one.name])?.name}
+        />
       ) : null}
       <Fields title="Request" fields={takes} />
       <Fields
@@ -171,9 +194,10 @@ function Curl({ text }: { text: string }) {
  * A button that sends a GET request and shows the response. GET requests are safe to try because
  * they change nothing.
  */
-function Ask({ path }: { path: string }) {
+function Ask({ path, missing }: { path: string; missing: string | undefined }) {
   const answer = useSignal('');
   const look = async (): Promise<void> => {
+    if (missing !== undefined) return void (answer.value = `Enter the ${missing} first.`);
     answer.value = '…';
     try {
       const response = await fetch(path);

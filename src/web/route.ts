@@ -8,9 +8,21 @@ const current = signal(new URL(location.href));
 
 export const path = computed(() => current.value.pathname);
 
+/** Returns false if the user wants to stay on the current page. */
+let mayLeave: (() => boolean) | undefined;
+
 addEventListener('popstate', () => {
-  current.value = new URL(location.href);
+  if (mayLeave?.() === false) history.pushState(null, '', current.value);
+  else current.value = new URL(location.href);
 });
+
+/** Lets a page ask before the user leaves it. The returned function ends that. */
+export function guardLeaving(check: () => boolean): () => void {
+  mayLeave = check;
+  return () => {
+    if (mayLeave === check) mayLeave = undefined;
+  };
+}
 
 /** Returns a query parameter, or '' if it is absent. */
 export function query(name: string): string {
@@ -22,7 +34,7 @@ export function query(name: string): string {
  * @param parts Query parameters to set. An empty value removes the parameter.
  */
 export function go(to: string, parts: Readonly<Record<string, string>> = {}): void {
-  show(new URL(to, location.origin), parts, true);
+  if (mayLeave?.() !== false) show(new URL(to, location.origin), parts, true);
 }
 
 /**

@@ -3,6 +3,9 @@
 /** One request may ask why this many runs wait. Their IDs have to fit into a URL. */
 export const RUNS_ASKED_MAX = 100;
 
+/** The module that waits for a job's `delay`. No task has a space in its name. */
+export const DELAY_MODULE = 'job delay';
+
 export function waitHeading({ blocked }: { readonly blocked: boolean }): string {
   return blocked ? 'Blocked' : 'Waiting';
 }

@@ -70,6 +70,11 @@ export class Sessions {
     return `${this.#cookie}=${value}; Path=/; Max-Age=${SESSION_S}; HttpOnly; SameSite=Strict`;
   }
 
+  /** Returns the `Set-Cookie` header that makes a browser delete its session. */
+  end(): string {
+    return `${this.#cookie}=; Path=/; Max-Age=0; HttpOnly; SameSite=Strict`;
+  }
+
   /**
    * Returns the identity of the session in `cookies`. A session is valid only for the uid that
    * logged in. Browsers send the cookie to every port of a host, so another user's server could

@@ -1,4 +1,4 @@
-/** Routes with which browsers log in. */
+/** Routes with which browsers log in and out. */
 import * as z from 'zod';
 import { roles } from '../../api/roles.ts';
 import { SkeinError } from '../../errors.ts';
@@ -63,6 +63,19 @@ export const sessionOperations = [
     handle: (_services, { request }) => {
       const { name, role, limits } = callerOf(request);
       return { name, role, ...limitsField(limits) };
+    },
+  }),
+  operation('DELETE /api/v1/session', {
+    summary: 'Log out by deleting the session cookie',
+    role: 'viewer',
+    scoped: 'read',
+    answer: z.strictObject({ isOpen: z.boolean() }),
+    handle: ({ sessions }, { request, reply }) => {
+      // A browser that uses HTTPS may also have the cookie of an earlier login without it.
+      reply.header('set-cookie', [
+        ...new Set([sessions.end(), cookieFor(request, sessions.end())]),
+      ]);
+      return { isOpen: false };
     },
   }),
   operation('POST /api/v1/session:link', {

@@ -48,6 +48,11 @@ export const streams = z.boolean().exactOptional().meta({
     "True if the run does not fit on the nodes, which keep an item's files only until it is delivered",
 });
 
+const spelledParams = z
+  .record(z.string(), z.string())
+  .exactOptional()
+  .meta({ description: 'The original text of numeric parameters such as 3.10' });
+
 export const runSummaryShape = {
   runId: z.string(),
   shortId: z.string(),
@@ -351,10 +356,7 @@ export const runViewSchema = z
     logsComplete: z.literal(true).exactOptional().meta({
       description: 'Set if the run has many short logs, and all are known to be kept',
     }),
-    spelledParams: z
-      .record(z.string(), z.string())
-      .exactOptional()
-      .meta({ description: 'The original text of numeric parameters such as 3.10' }),
+    spelledParams,
     images: z
       .array(z.strictObject({ name: z.string(), arch: z.string(), id: z.string() }))
       .exactOptional()
@@ -384,6 +386,7 @@ export const runTableSchema = z
     }),
     run: z.strictObject(runSummaryShape),
     params: values,
+    spelledParams,
     packages,
     tableWarnings,
     nodes: z.array(z.string()),

@@ -30,6 +30,8 @@ export interface StoredSummary extends Pick<
 > {
   /** The watched file that started the run. */
   readonly file?: string;
+  /** Differs between runs whose pipeline files differ. Absent if a program submitted the run. */
+  readonly pipelineDigest?: string;
   /** The parameters as they are displayed. Long values are cut, and files are given by name. */
   readonly params: Readonly<Record<string, string>>;
   readonly paramsOmitted: number;

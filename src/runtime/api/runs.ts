@@ -412,6 +412,7 @@ export interface RunTable {
   readonly sequence: number;
   readonly run: RunSummary;
   readonly params: Readonly<Record<string, Json>>;
+  readonly spelledParams?: RunView['spelledParams'];
   readonly packages?: readonly PinnedPackages[];
   /** The warnings about the tables of a triggered run. */
   readonly tableWarnings?: readonly string[];

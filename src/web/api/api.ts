@@ -6,6 +6,7 @@ import { RATE_PATIENCE_MS, rateDelayMs } from '../../api/rate-limit.ts';
 import { targetOf, type Method } from '../../api/target.ts';
 import type { Input, OperationName, Operations } from '../../http/operations.ts';
 import type { ProblemJson } from '../../http/views/common.ts';
+import { webHint } from './web-hints.ts';
 
 /** The paths below `/api/v1/` that have a method, such as `runs/{run}:cancel` for POST. */
 export type Path<M extends Method, N = OperationName> = N extends `${M} /api/v1/${infer P}`
@@ -39,7 +40,7 @@ export class ApiError extends Error {
     super(detail);
     this.status = status;
     this.code = code;
-    this.hint = hint;
+    this.hint = webHint(code, hint);
     this.problems = problems;
   }
 }

@@ -15,6 +15,8 @@ import { statuses } from '../ui/icon.tsx';
 import { Banner, Card, Empty } from '../ui/layout.tsx';
 import { userParams } from '../../core/text/generated-runs.ts';
 import { runTitle } from '../../core/text/run-title.ts';
+import { changesOf, runBefore } from './run-changes.ts';
+import { useRunHistory } from './use-history.ts';
 
 const results = (['succeeded', 'failed', 'cancelled'] as const).map(
   (phase) => [phase, [statuses[phase][2]]] as const,
@@ -83,11 +85,26 @@ export function HistoryTable({
   hasNames?: boolean;
 }) {
   const { runs, nextCursor } = page;
+  // The last row is compared with the first one of the next page.
+  const next = useRunHistory(
+    nextCursor !== null && {
+      ...(!hasNames && { pipeline: runs[0]!.name }),
+      cursor: nextCursor,
+      limit: 1,
+    },
+    { everyMs: 0 },
+  );
+  const all = [...runs, ...(next.value?.runs ?? [])];
   return (
     <Card>
       <RunTable>
-        {runs.map((run) => (
-          <Row key={run.runId} run={run} hasName={hasNames} />
+        {runs.map((run, at) => (
+          <Row
+            key={run.runId}
+            run={run}
+            before={runBefore(run, all.slice(at + 1))}
+            hasName={hasNames}
+          />
         ))}
       </RunTable>
       <footer class="card-foot">
@@ -98,11 +115,26 @@ export function HistoryTable({
   );
 }
 
-function Row({ run, hasName }: { run: HistoryRunJson; hasName: boolean }) {
+function Row({
+  run,
+  before,
+  hasName,
+}: {
+  run: HistoryRunJson;
+  before: HistoryRunJson | undefined;
+  hasName: boolean;
+}) {
   const cause = run.failure ? failureText(run.failure) : run.reason;
   const hasTitle = hasName || run.command !== undefined;
   return (
-    <RunRow run={run} state={stateOfRun(run)} note={cause} params={userParams(run)}>
+    <RunRow
+      run={run}
+      state={stateOfRun(run)}
+      note={cause}
+      params={userParams(run)}
+      changes={before && changesOf(run, before)}
+      paramsTitle={before && `Compared with run ${before.shortId}`}
+    >
       <Link to={`/runs/${run.runId}`} class="run-link">
         <b class="clip" dir="auto">
           {hasTitle ? runTitle(run) : run.shortId}

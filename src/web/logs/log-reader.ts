@@ -55,6 +55,8 @@ export class LogReader {
    * and streaming stops once the limit on loaded lines is reached.
    */
   isAtEnd = true;
+  /** The position at which the log was last opened, or ''. */
+  opened = '';
   #turn = 0;
 
   constructor(source: LogSource) {
@@ -69,12 +71,22 @@ export class LogReader {
     this.close();
     this.#window = new LogWindow();
     this.view.value = nothing;
+    this.opened = place;
     this.isAtEnd = place === '';
     if (place === '') this.#follow({ tail: LINES, after: this.#source.from }, Infinity);
     else
       void this.#before(place, LINES / 4).then((turn) => {
         if (turn === this.#turn) this.#follow({ after: place }, LINES);
       });
+  }
+
+  openStart(): void {
+    this.close();
+    this.#window = new LogWindow();
+    this.view.value = { ...nothing, isWhole: true };
+    this.opened = '';
+    this.isAtEnd = false;
+    this.#follow({ after: this.#source.from ?? '0' }, LINES);
   }
 
   has(place: string): boolean {

@@ -1,11 +1,11 @@
 /**
  * The log search box. The search runs on the node, because the browser holds only part of the log.
  */
-import { useSignal } from '@preact/signals';
-import { useEffect } from 'preact/hooks';
+import { useRef } from 'preact/hooks';
 import { grouped, groupedCount } from '../../core/text/count.ts';
 import type { LogHitsJson } from '../../http/views/events.ts';
 import { get } from '../api/api.ts';
+import { useLoaded } from '../api/use-query.ts';
 import { Button } from '../ui/button.tsx';
 import { Icon } from '../ui/icon.tsx';
 import { type LogSource } from './log-reader.ts';
@@ -14,46 +14,49 @@ import { query, setQuery } from '../route.ts';
 /** Debounce delay between the last keystroke and the search request. */
 const TYPING_MS = 250;
 
-export function LogSearch({ source: { run, module, service } }: { source: LogSource }) {
+/** A growing log is searched again after this long, or after ten times as long as a search takes. */
+const AGAIN_MS = 1500;
+const REST_FACTOR = 10;
+
+export function LogSearch({ source, isRunning }: { source: LogSource; isRunning: boolean }) {
+  const { run, module, service } = source;
   const text = query('text');
   const line = query('line');
-  const found = useSignal<LogHitsJson | undefined>(undefined);
-  const problem = useSignal('');
-  useEffect(() => {
-    found.value = undefined;
-    problem.value = '';
-    if (text === '') return;
-    const wanted = new AbortController();
-    const look = async (): Promise<void> => {
-      try {
-        const fields = { run, module, service: service || undefined, text };
-        const hits = await get('runs/{run}/modules/{module}/log/hits', fields, wanted.signal);
-        found.value = hits;
-        const last = hits.places.at(-1);
-        if (last !== undefined && !hits.places.includes(query('line'))) setQuery({ line: last });
-      } catch (error) {
-        if (!wanted.signal.aborted)
-          problem.value = error instanceof Error ? error.message : String(error);
-      }
-    };
-    const timer = setTimeout(() => void look(), TYPING_MS);
-    return () => {
-      clearTimeout(timer);
-      wanted.abort();
-    };
-  }, [run, module, service, text]);
-  const { count = 0, lines = 0, places = [] } = found.value ?? {};
+  /** Whether the user has typed a search that has not led to a line yet. A link keeps its own line. */
+  const isNew = useRef(false);
+  const search = async (left: AbortSignal, previous: LogHitsJson | undefined) => {
+    if (previous === undefined) await new Promise((resolve) => setTimeout(resolve, TYPING_MS));
+    if (text === '' || left.aborted) return undefined;
+    const fields = { run, module, service: service || undefined, text };
+    const hits = await get('runs/{run}/modules/{module}/log/hits', fields, left);
+    const last = hits.places.at(-1);
+    if (last === undefined || left.aborted) return hits;
+    const isFirstHit = query('line') === '' && (previous?.count ?? 0) === 0;
+    if (isFirstHit || (isNew.current && !hits.places.includes(query('line'))))
+      setQuery({ line: last });
+    isNew.current = false;
+    return hits;
+  };
+  const { value: found, error } = useLoaded(search, {
+    key: JSON.stringify([run, module, service, text]),
+    everyMs: isRunning && text !== '' ? AGAIN_MS : 0,
+    restFactor: REST_FACTOR,
+  });
+  const { count = 0, lines = 0, places = [] } = found ?? {};
   const at = places.indexOf(line);
   const go = (step: number): void => {
-    if (places.length > 0) setQuery({ line: places[(at + step + places.length) % places.length]! });
+    if (places.length > 0)
+      setQuery({ line: places.at(at === -1 ? Math.min(step, 0) : (at + step) % places.length)! });
   };
   const status = (): string => {
-    if (problem.value !== '') return problem.value;
-    if (found.value === undefined) return 'Searching…';
+    if (error !== '') return error;
+    if (found === undefined) return 'Searching…';
     const matches = groupedCount(count, 'match', 'matches');
     if (lines < 2) return matches;
     const current = grouped(lines - places.length + at + 1);
-    return `${matches} in ${grouped(lines)} lines${at === -1 ? '' : ` (${current} of ${grouped(lines)})`}`;
+    const reach =
+      lines > places.length ? `. The arrows reach only the last ${grouped(places.length)}` : '';
+    return `${matches} in ${grouped(lines)} lines${at === -1 ? '' : ` (${current} of ${grouped(lines)})`}${reach}`;
   };
   return (
     <search class="log-search">
@@ -64,7 +67,10 @@ export function LogSearch({ source: { run, module, service } }: { source: LogSou
           aria-label="Search the log"
           placeholder="Search"
           value={text}
-          onInput={({ currentTarget }) => setQuery({ text: currentTarget.value })}
+          onInput={({ currentTarget }) => {
+            isNew.current = true;
+            setQuery({ text: currentTarget.value });
+          }}
           onKeyDown={(event) => {
             if (event.key === 'Enter') go(event.shiftKey ? 1 : -1);
           }}

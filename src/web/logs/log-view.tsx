@@ -65,7 +65,19 @@ export function LogView({
     return () => line?.classList.remove('chosen');
   }, [chosen, isThere]);
 
+  // The linked line may be dropped from memory later, when the user scrolls away.
+  const shownLine = useRef('');
+  if (isThere) shownLine.current = chosen;
+  const isGone =
+    chosen !== '' &&
+    shownLine.current !== chosen &&
+    !isLoading &&
+    (isOver || !isLive) &&
+    reader.opened === chosen;
+
   const onScroll = (): void => {
+    // Emptying the view for a jump scrolls it too.
+    if (blocks.length === 0) return;
     const { scrollTop, clientHeight, scrollHeight } = box.current!;
     const below = scrollHeight - scrollTop - clientHeight;
     reader.isAtEnd = isLive && below < NEAR_PX;
@@ -78,6 +90,18 @@ export function LogView({
     setQuery({ line: '' });
     reader.open('');
   };
+  const toStart = (): void => {
+    setQuery({ line: '' });
+    anchor.current = undefined;
+    reader.openStart();
+  };
+  // The browser would only scroll within the loaded lines.
+  const onKeyDown = (event: KeyboardEvent): void => {
+    if (event.key === 'Home' && !isWhole) toStart();
+    else if (event.key === 'End' && !isLive) toEnd();
+    else return;
+    event.preventDefault();
+  };
   // The notes between attempts are left to the list of steps if this is only a part of the log.
   const noteOf: typeof noteBetween = source.from === undefined ? noteBetween : () => '';
   return (
@@ -86,6 +110,7 @@ export function LogView({
         class="log"
         ref={box}
         onScroll={onScroll}
+        onKeyDown={onKeyDown}
         role="region"
         aria-label={`Logs of ${title}`}
         aria-busy={isLoading}
@@ -110,11 +135,23 @@ export function LogView({
         ))}
         <Note text={noteOf(executions.at(-1), undefined)} />
       </div>
-      {isLive ? null : (
-        <button type="button" class="button small to-end" onClick={toEnd}>
-          Jump to end
-        </button>
-      )}
+      <div class="log-jumps">
+        {isGone && (
+          <span class="tag" role="status">
+            The linked line is not in this log
+          </span>
+        )}
+        {isWhole || blocks.length === 0 ? null : (
+          <button type="button" class="button small" onClick={toStart}>
+            Jump to start
+          </button>
+        )}
+        {isLive ? null : (
+          <button type="button" class="button small" onClick={toEnd}>
+            Jump to end
+          </button>
+        )}
+      </div>
     </div>
   );
 }

@@ -60,7 +60,7 @@ export function ModuleLog({ run, module, title, isRunning, failedStep, inputs }:
             ))}
           </div>
         )}
-        {outline && <LogSearch source={source} />}
+        {outline && <LogSearch source={source} isRunning={isRunning} />}
         <a
           class="button square quiet small"
           href={logUrl(source)}

@@ -8,6 +8,7 @@ import { query, setQuery } from '../route.ts';
 import { ordered } from '../run/orders.ts';
 import { stateOf, type RunModel } from '../run/run-model.ts';
 import { changes } from '../run/run-store.ts';
+import { Button } from '../ui/button.tsx';
 import { Icon, StatusIcon } from '../ui/icon.tsx';
 import { Empty } from '../ui/layout.tsx';
 import { ModuleLog } from './module-log.tsx';
@@ -26,11 +27,22 @@ export function RunLogs({ model }: { model: RunModel }) {
   // The first choice is kept, so that the log does not change while it is being read.
   const first = useSignal<number | undefined>(undefined);
   first.value ??= firstIn('failed') ?? firstIn('running') ?? started[0];
-  const chosen = model.positionOf(query('log')) ?? first.value;
+  const named = query('log');
+  const chosen = named === '' ? first.value : model.positionOf(named);
+  // A link must name the module, because the first choice depends on when it is opened.
+  useLayoutEffect(() => {
+    if (named === '' && chosen !== undefined) setQuery({ log: model.names[chosen]! });
+  }, [named, chosen]);
   const list = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => {
     if (list.current) revealCurrentRow(list.current);
   }, [chosen]);
+  if (chosen === undefined && named !== '')
+    return (
+      <Empty icon="search" title={`This run has no module named ${named}`}>
+        <Button onClick={() => setQuery({ log: '', module: '' })}>Show the other logs</Button>
+      </Empty>
+    );
   if (chosen === undefined)
     return (
       <Empty icon="terminal" title="No logs">

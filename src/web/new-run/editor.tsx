@@ -11,10 +11,13 @@ export function Editor({
   text,
   problems,
   changed,
+  replacing,
 }: {
   text: string;
   problems: readonly PipelineProblemJson[];
   changed: (text: string) => void;
+  /** Is called before an edit that replaces the whole text. */
+  replacing: () => void;
 }) {
   const area = useRef<HTMLTextAreaElement>(null);
   const numbers = useRef<HTMLPreElement>(null);
@@ -43,6 +46,9 @@ export function Editor({
           autocapitalize="off"
           placeholder={'modules:\n  hello:\n    run: echo hello'}
           value={text}
+          onBeforeInput={({ currentTarget: { value, selectionStart, selectionEnd } }) => {
+            if (selectionEnd - selectionStart >= value.trim().length) replacing();
+          }}
           onInput={(event) => changed(event.currentTarget.value)}
           onScroll={(event) => {
             if (numbers.current !== null) numbers.current.scrollTop = event.currentTarget.scrollTop;

@@ -16,10 +16,14 @@ import { knownFiles, type KnownFiles, uploadFiles, type FileUpload } from './fil
 import { can } from '../api/viewer.ts';
 import { LocalProject } from './local-project.ts';
 import { Submitter, type Submission } from '../api/submit.ts';
+import { numberProblem } from './number-text.ts';
 
 /** Debounce delay between the last keystroke and the validation request. */
 const TYPING_MS = 300;
 const RETRY_MS = 2000;
+/** A pasted pipeline is named after this many of its modules, in a name that suits a trigger too. */
+const NAMING_MODULES = 3;
+const NAME_LENGTH_MAX = 60;
 
 type Value = string | boolean | FileUpload;
 
@@ -105,6 +109,12 @@ let visit = 0;
 let submitter = new Submitter();
 let timer: ReturnType<typeof setTimeout> | undefined;
 let turn = 0;
+/** The name from the last valid text. It stays while the text has errors. */
+let pastedName = '';
+/** Whether a run has started with the current values, so that they are no longer a draft. */
+let hasSentValues = false;
+/** The name of the pipeline that the values were entered for, if its text has been replaced since. */
+let replacedName: string | undefined;
 
 /**
  * Called when the form opens. It keeps earlier input but resets the idempotency key, so that each
@@ -142,6 +152,8 @@ export function fill(draft: Draft = { text: '', file: '', values: {}, from: '' }
     filesFrom.value = draft.from;
     values.value = draft.values;
     setText(draft.text, draft.file);
+    replacedName = undefined;
+    hasSentValues = false;
   });
 }
 
@@ -206,12 +218,30 @@ export function typeText(typed: string): void {
   if (typed.trim() !== '') unsaved.add(purpose.value);
 }
 
+/** Called before the whole text is replaced. Another pipeline then starts with its own defaults. */
+export function beginReplacement(): void {
+  if (hasSentValues) clearValues();
+  else replacedName ??= check.value?.valid === true ? check.value.name : undefined;
+}
+
+function clearValues(): void {
+  for (const value of Object.values(values.value)) if (typeof value === 'object') value.cancel();
+  values.value = {};
+  hasSentValues = false;
+}
+
+/** Whether the form has text or values that the user has entered and not submitted. */
+export function hasUnsavedWork(): boolean {
+  return unsaved.has(purpose.value);
+}
+
 /** Called when the form for a stored trigger closes, because its draft is not kept. */
 export function discardEdit(): void {
   unsaved.delete('stored trigger');
 }
 
 export function setText(given: string, name = file.value): void {
+  if (given.trim() === '') beginReplacement();
   batch(() => {
     text.value = given;
     file.value = name;
@@ -242,8 +272,9 @@ export async function openFile(given: File, name = given.name): Promise<void> {
     const decoded = decodeText(new Uint8Array(await given.arrayBuffer()));
     // Normalise line endings as the textarea does. Otherwise its content would be replaced on every
     // keystroke.
-    if ('text' in decoded) setText(decoded.text.replaceAll(/\r\n?/g, '\n'), name);
-    else formError.value = `${given.name} ${decoded.fault}`;
+    if (!('text' in decoded)) return void (formError.value = `${given.name} ${decoded.fault}`);
+    beginReplacement();
+    setText(decoded.text.replaceAll(/\r\n?/g, '\n'), name);
   } catch {
     formError.value = `${given.name} cannot be read. If it is a directory, use "Open a directory".`;
   }
@@ -293,15 +324,20 @@ function askFor(afterMs: number): void {
 async function askNow(mine: number): Promise<void> {
   try {
     const params = givenParams();
+    const sentFile = fileName();
     const whole = await ask(params);
     // If validation fails with parameters, validate without them, so that an invalid or half-typed
     // value does not hide the form.
     const answer = whole.valid || Object.keys(params).length === 0 ? whole : await ask({});
     if (mine !== turn) return;
-    batch(() => {
-      check.value = answer;
-      isOutdated.value = false;
-    });
+    check.value = answer;
+    // The name of a pasted pipeline follows from its modules, which only this response has listed.
+    if (fileName() !== sentFile) return askFor(0);
+    if (answer.valid && replacedName !== undefined) {
+      if (answer.name !== replacedName) clearValues();
+      replacedName = undefined;
+    }
+    isOutdated.value = false;
     // Prefilled parameter values are sent only once a response has listed the declared parameters.
     // If this response changed the set of values to send, validate again.
     if (JSON.stringify(givenParams()) !== JSON.stringify(params)) askFor(TYPING_MS);
@@ -337,10 +373,25 @@ function givenParams(): Params {
   return Object.fromEntries(params.filter(([, value]) => value !== undefined)) as Params;
 }
 
+/**
+ * Returns the name of the file, after which a pipeline without `name` is named. Pasted text gets one
+ * from its modules, or all such pipelines would share a name and a history.
+ */
+function fileName(): string {
+  if (file.value !== '' || project.value !== undefined) return file.value;
+  const modules = (check.value?.steps ?? []).slice(0, NAMING_MODULES).map(({ name }) => name);
+  if (modules.length > 0)
+    pastedName = modules
+      .join('-')
+      .replaceAll(/[^\w-]+/g, '_')
+      .slice(0, NAME_LENGTH_MAX);
+  return pastedName === '' ? '' : `${pastedName}.yaml`;
+}
+
 function submission(params: Params): Submission {
   return {
     pipeline: text.value,
-    ...(file.value === '' ? {} : { file: file.value }),
+    ...(fileName() === '' ? {} : { file: fileName() }),
     ...(filesFrom.value === '' ? {} : { from: filesFrom.value }),
     ...(Object.keys(params).length === 0 ? {} : { params }),
   };
@@ -356,6 +407,8 @@ export function resetValue(name: string): void {
 export function setValue(name: string, value: Value | undefined): void {
   const { [name]: _before, ...others } = values.value;
   values.value = value === undefined ? others : { ...others, [name]: value };
+  hasSentValues = false;
+  if (purpose.value !== 'run now') unsaved.add(purpose.value);
   // Parameter values decide which modules exist and which are skipped, so refresh the preview.
   if (!isOnItsWay(value)) askFor(TYPING_MS);
   if (paramErrors.value.has(name))
@@ -370,6 +423,8 @@ export const startBlocker = computed(() => {
   if (typeof selectedSource.value === 'string') return 'The source files are incomplete';
   const sending = formParams.value.filter(({ name }) => isOnItsWay(values.value[name]));
   if (sending.length > 0) return `Uploading ${sending.map(({ name }) => name).join(', ')}`;
+  const wrong = formParams.value.filter((param) => valueProblem(param) !== '');
+  if (wrong.length > 0) return `Correct ${wrong.map(({ name }) => name).join(', ')} first`;
   const absent = formParams.value.filter(
     (param) => param.required && given(param, values.value) === undefined,
   );
@@ -377,6 +432,17 @@ export const startBlocker = computed(() => {
     ? ''
     : `Missing required parameters: ${absent.map(({ name }) => name).join(', ')}`;
 });
+
+/** Returns why the run would not get the value that a parameter's field shows, or ''. */
+export function valueProblem(param: PipelineParamJson): string {
+  const { name, type, enum: choices } = param;
+  const value = values.value[name];
+  if (typeof value === 'object') return type === 'file' || type === 'files' ? value.fault : '';
+  if (typeof value !== 'string' || value === '') return '';
+  if (choices.length > 0)
+    return choices.map(String).includes(value) ? '' : `${value} is not one of the choices.`;
+  return type === 'number' || type === 'integer' ? numberProblem(param, value) : '';
+}
 
 function isOnItsWay(value: Value | undefined): boolean {
   return typeof value === 'object' && value.value === undefined && value.fault === '';
@@ -386,7 +452,7 @@ function isOnItsWay(value: Value | undefined): boolean {
  * Returns a parameter's value in the form that the API expects, or undefined to use the default.
  */
 function given(
-  { name, type, default: usual, computed: expression, enum: choices }: PipelineParamJson,
+  { name, type, required, default: usual, computed: expression, enum: choices }: PipelineParamJson,
   from: Readonly<Record<string, Value>>,
 ): Params[string] | undefined {
   const value = from[name];
@@ -395,8 +461,12 @@ function given(
     return typeof value === 'object'
       ? value.value
       : (typeof value === 'string' && value) || undefined;
+  // A switch that nobody has touched shows false.
+  if (type === 'boolean' && required) return value === true;
   if (typeof value === 'object' || (type === 'boolean') !== (typeof value === 'boolean'))
     return undefined;
+  if (typeof value === 'string' && (type === 'number' || type === 'integer'))
+    return value.trim() || undefined;
   // An empty field counts as "not set". The exception is a string parameter with a default, where
   // it means the empty string.
   const isComputed = offersComputed.value && expression !== undefined && choices.length === 0;
@@ -419,6 +489,7 @@ export async function start(
     const sent = purpose.value;
     await send({ ...body, ...(local && { local }) });
     unsaved.delete(sent);
+    hasSentValues = true;
   } catch (error) {
     if (error instanceof ApiError) {
       const problems = error.problems as readonly PipelineProblemJson[];

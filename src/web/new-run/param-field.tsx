@@ -8,6 +8,7 @@ import {
   paramErrors,
   resetValue,
   setValue,
+  valueProblem,
   values,
 } from './new-run-model.ts';
 import { Button } from '../ui/button.tsx';
@@ -25,9 +26,10 @@ interface Common {
 
 export function ParamField({ param }: { param: PipelineParamJson }) {
   const { name, description, required, type, default: usual, computed } = param;
-  const problem = paramErrors.value.get(name);
   const about = `about-${name}`;
   const isFiles = type === 'file' || type === 'files';
+  // A failed upload shows its error itself.
+  const problem = (isFiles ? '' : valueProblem(param)) || paramErrors.value.get(name)?.message;
   const control = <Control param={param} about={about} />;
   // The control shows a plain default itself.
   const shownDefault = isFiles ? usual : required ? null : (computed ?? null);
@@ -55,7 +57,7 @@ export function ParamField({ param }: { param: PipelineParamJson }) {
       ) : null}
       {problem === undefined ? null : (
         <p class="reason" role="alert">
-          <InlineCodeText text={problem.message} />
+          <InlineCodeText text={problem} />
         </p>
       )}
     </div>
@@ -69,7 +71,7 @@ function boundsOf({ min, max }: PipelineParamJson): string {
 }
 
 function Control({ param, about }: { param: PipelineParamJson; about: string }) {
-  const { name, type, min, max, required, default: usual, enum: choices } = param;
+  const { name, type, required, default: usual, enum: choices } = param;
   const touched = values.value[name];
   const value = typeof touched === 'object' ? '' : (touched ?? usual ?? '');
   const common = { id: `param-${name}`, 'aria-describedby': about, required };
@@ -109,10 +111,11 @@ function Control({ param, about }: { param: PipelineParamJson; about: string }) 
       {...common}
       value={String(value)}
       onInput={({ currentTarget }) => setValue(name, currentTarget.value)}
-      type="number"
-      step={type === 'integer' ? 1 : 'any'}
-      min={min ?? undefined}
-      max={max ?? undefined}
+      // A field of the type `number` would hide text that it cannot read, or drop a comma from it.
+      type="text"
+      aria-invalid={valueProblem(param) !== ''}
+      placeholder={String(usual ?? '')}
+      autocomplete="off"
     />
   );
 }
@@ -169,7 +172,18 @@ function FileControl({ param, common }: { param: PipelineParamJson; common: Comm
           }}
         />
       </span>
-      {typeof value === 'object' ? <Progress name={param.name} files={value} /> : null}
+      {typeof value === 'object' && (
+        <>
+          <Progress name={param.name} files={value} />
+          <Button
+            class="small quiet"
+            label={`Remove ${param.name}`}
+            onClick={() => resetValue(param.name)}
+          >
+            Remove
+          </Button>
+        </>
+      )}
     </div>
   );
 }

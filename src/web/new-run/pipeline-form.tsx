@@ -8,11 +8,13 @@ import { Card, Empty } from '../ui/layout.tsx';
 import { Editor } from './editor.tsx';
 import { FileButton } from './file-button.tsx';
 import {
+  beginReplacement,
   check,
   file,
   filesFrom,
   formError,
   formParams,
+  hasUnsavedWork,
   openDirectory,
   openFile,
   setProject,
@@ -53,7 +55,12 @@ export function PipelineCard({ example }: { example: string }) {
   );
   return (
     <Card title="Pipeline" note={file.value} actions={actions}>
-      <Editor text={text.value} problems={problems} changed={typeText} />
+      <Editor
+        text={text.value}
+        problems={problems}
+        changed={typeText}
+        replacing={beginReplacement}
+      />
       {problemsCount > problems.length ? (
         <p class="card-foot">and {groupedCount(problemsCount - problems.length, 'more error')}</p>
       ) : null}
@@ -72,7 +79,9 @@ export function PipelineCard({ example }: { example: string }) {
 }
 
 /** Opens a single file. It may belong to another project, so the chosen directory is dropped. */
-function openLooseFile(given: File): Promise<void> {
+async function openLooseFile(given: File): Promise<void> {
+  const isTyped = hasUnsavedWork() && file.value === '';
+  if (isTyped && !confirm(`Replace your draft with ${given.name}?`)) return;
   setProject(undefined);
   return openFile(given);
 }

@@ -19,11 +19,13 @@ const severities = ['failed', 'warning', 'info', 'succeeded'];
  * Returns at least two consequences: one for the work and one for the cluster.
  * @param others The names of the other online nodes that store the cluster's state.
  * @param takeoverMs The time after which the other node of a pair takes over, if it can.
+ * @param accepting The names of the other online nodes that are not drained.
  */
 export function consequencesOf(
   loss: NodeLossJson,
   others: readonly string[],
   takeoverMs?: number,
+  accepting = others,
 ): Consequence[] {
   const work = workConsequences(loss);
   if (work.length === 0)
@@ -33,7 +35,7 @@ export function consequencesOf(
       note: `Nothing is running on ${loss.node}, and no artifact exists only there.`,
       brief: 'No work is lost',
     });
-  return [...work, clusterConsequence(loss, others, takeoverMs)].toSorted(
+  return [...work, clusterConsequence(loss, others, takeoverMs, accepting)].toSorted(
     (a, b) => severities.indexOf(a.state) - severities.indexOf(b.state),
   );
 }
@@ -70,6 +72,7 @@ function clusterConsequence(
   { node, leads, successors, lossesTolerated }: NodeLossJson,
   others: readonly string[],
   takeoverMs: number | undefined,
+  accepting: readonly string[],
 ): Consequence {
   if (others.length === 0)
     return {
@@ -77,6 +80,13 @@ function clusterConsequence(
       title: `Runs would stop until ${node} returns`,
       note: 'No other online node can take over. Add a node to keep running if this one fails.',
       brief: 'Runs stop',
+    };
+  if (accepting.length === 0)
+    return {
+      state: 'warning',
+      title: 'No run would continue',
+      note: 'Every other node is drained. Runs would wait until you undrain one.',
+      brief: 'Runs wait',
     };
   if (successors.length === 0 && takeoverMs !== undefined) {
     const seconds = Math.round(takeoverMs / 1000);
@@ -99,7 +109,7 @@ function clusterConsequence(
     : 'The leader would not change.';
   return {
     state: 'succeeded',
-    title: `Runs would continue on ${nameList(others)}`,
+    title: `Runs would continue on ${nameList(accepting)}`,
     note: `${handover} After that, ${furtherFailures(lossesTolerated)}.`,
     brief: leads ? 'Another node takes over' : 'Runs continue',
   };

@@ -22,7 +22,7 @@ export function NodeTable({
   selected,
   costs,
 }: {
-  selected: NodeJson;
+  selected: NodeJson | undefined;
   costs: ReadonlyMap<string, readonly Consequence[]> | undefined;
 }) {
   const hasGpus = nodes.value.some(({ capabilities }) => capabilities.gpuDevices?.length);

@@ -8,7 +8,7 @@ import { useLoaded } from '../api/use-query.ts';
 import { query, setQuery } from '../route.ts';
 import { healthSentence } from '../shell/health-banner.tsx';
 import { Button } from '../ui/button.tsx';
-import { Page, PageHeader } from '../ui/layout.tsx';
+import { Banner, Page, PageHeader } from '../ui/layout.tsx';
 import { AddNode } from './add-node.tsx';
 import { consequencesOf, type Consequence } from './failure-cost.ts';
 import { HttpWorkers } from './http-workers.tsx';
@@ -25,9 +25,10 @@ const PREDICTED_NODES_MAX = 8;
 export function NodesPage() {
   const known = nodes.value;
   const named = query('machine');
-  const selected =
-    known.find(({ name, nodeId }) => name === named || nodeId === named) ??
-    known.find(({ self }) => self);
+  const selected = known.find(({ name, nodeId, self }) =>
+    named === '' ? self : name === named || nodeId === named,
+  );
+  const isLoaded = known.length > 0;
   const online = `${known.filter(isOnline).length} of ${known.length} online`;
   const asleep = known.filter((node) => node.asleep).length;
   return (
@@ -35,7 +36,7 @@ export function NodesPage() {
       <PageHeader
         title="Nodes"
         note={
-          selected &&
+          isLoaded &&
           !isUnresponsive.value &&
           [online, asleep > 0 && `${asleep} asleep`, healthSentence()].filter(Boolean).join(' · ')
         }
@@ -46,19 +47,24 @@ export function NodesPage() {
         </Button>
       </PageHeader>
       <NodeBanner />
-      {selected ? <Nodes selected={selected} /> : <p class="muted">Loading…</p>}
+      {isLoaded && named !== '' && selected === undefined && (
+        <Banner state="warning" title="This node is not in the cluster">
+          There is no node <code>{named}</code>. It may have been removed.
+        </Banner>
+      )}
+      {isLoaded ? <Nodes selected={selected} /> : <p class="muted">Loading…</p>}
       <HttpWorkers />
-      {selected && query('add') !== '' ? <AddNode onClose={() => setQuery({ add: '' })} /> : null}
+      {isLoaded && query('add') !== '' ? <AddNode onClose={() => setQuery({ add: '' })} /> : null}
     </Page>
   );
 }
 
-function Nodes({ selected }: { selected: NodeJson }) {
+function Nodes({ selected }: { selected: NodeJson | undefined }) {
   const online = nodes.value.filter(isOnline);
   const predicted = online.filter(
     (node) => online.length <= PREDICTED_NODES_MAX || node === selected,
   );
-  const ids = [selected, ...predicted].map(({ nodeId }) => nodeId);
+  const ids = [selected, ...predicted].map((node) => node?.nodeId);
   const workChanges = useSignal(0);
   const { value, error } = useLoaded(() => predict(predicted), {
     everyMs: PREDICTION_MS,
@@ -69,17 +75,23 @@ function Nodes({ selected }: { selected: NodeJson }) {
   const details = useRef<HTMLDivElement>(null);
   const named = query('machine');
   useEffect(() => {
-    if (named !== '') details.current!.firstElementChild!.scrollIntoView({ block: 'nearest' });
+    if (named !== '') details.current?.firstElementChild?.scrollIntoView({ block: 'nearest' });
   }, [named]);
   return (
     <>
       <NodeTable selected={selected} costs={costs} />
-      <div class={isOnline(selected) ? 'columns even' : ''} ref={details}>
-        <NodeCard key={selected.nodeId} node={selected} onWorkChange={() => workChanges.value++} />
-        {isOnline(selected) ? (
-          <FailureCard node={selected} cost={costs?.get(selected.nodeId)} error={error} />
-        ) : null}
-      </div>
+      {selected && (
+        <div class={isOnline(selected) ? 'columns even' : ''} ref={details}>
+          <NodeCard
+            key={selected.nodeId}
+            node={selected}
+            onWorkChange={() => workChanges.value++}
+          />
+          {isOnline(selected) ? (
+            <FailureCard node={selected} cost={costs?.get(selected.nodeId)} error={error} />
+          ) : null}
+        </div>
+      )}
     </>
   );
 }
@@ -101,6 +113,9 @@ async function predict(predicted: readonly NodeJson[]): Promise<Map<string, Cons
           loss,
           others.map(({ name }) => name),
           members.length === 2 ? takeoverMs : undefined,
+          nodes.value
+            .filter(({ nodeId, state }) => nodeId !== loss.nodeId && state === 'alive')
+            .map(({ name }) => name),
         ),
       ];
     }),

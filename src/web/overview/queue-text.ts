@@ -4,7 +4,7 @@ import { roughDuration } from '../../core/text/duration.ts';
 import type { QueueExplanationJson, QueueJson } from '../../http/views/queue.ts';
 import { when } from '../ui/format.ts';
 import { needsOfflineNode } from './run-facts.ts';
-import { DELAY_MODULE } from '../../core/cell/spec/task-modules.ts';
+import { DELAY_MODULE } from '../../core/text/waits.ts';
 
 type Group = QueueExplanationJson['groups'][number];
 type Reason = NonNullable<Group['reasons']>[number];

@@ -8,6 +8,7 @@ import { Link, Params } from '../ui/components.tsx';
 import { clock, when } from '../ui/format.ts';
 import { Icon, statuses, StatusIcon, type IconName, type Status } from '../ui/icon.tsx';
 import { durationText, type RunTimes } from './run-facts.ts';
+import type { RunChanges } from '../history/run-changes.ts';
 
 type Run = Pick<
   RunSummaryJson,
@@ -16,6 +17,7 @@ type Run = Pick<
 
 export const PAGE_SIZE = 50;
 const PARAMS_SHOWN = 2;
+const CHANGES_SHOWN = 4;
 
 /** The filters that the URL can hold, without values. */
 export const noFilter = { find: '', name: '', phase: '', trigger: '', since: '' };
@@ -97,6 +99,8 @@ export function RunRow(props: {
   /** The line below the run's name, such as the cause of its failure. */
   note: string;
   params: Parameters<typeof Params>[0]['params'];
+  /** What differs from the run before. It takes the place of the other parameters. */
+  changes?: RunChanges | undefined;
   paramsTitle?: string | undefined;
   /** The content of the column Modules, if the table has it. */
   modules?: ComponentChildren;
@@ -124,7 +128,7 @@ export function RunRow(props: {
         )}
       </td>
       <td class="of-params" title={paramsTitle}>
-        <Params params={params} max={PARAMS_SHOWN} />
+        <RowParams params={params} changes={props.changes} />
       </td>
       <td class="of-trigger">
         <StartedBy run={run} />
@@ -136,6 +140,24 @@ export function RunRow(props: {
       </td>
       <td class="num of-duration">{state === 'blocked' ? '–' : durationText(run, now.value)}</td>
     </tr>
+  );
+}
+
+function RowParams({ params, changes }: Pick<Parameters<typeof RunRow>[0], 'params' | 'changes'>) {
+  const { params: changed = {}, notes = [] } = changes ?? {};
+  const hasChanged = Object.keys(changed).length > 0;
+  return (
+    <span class={hasChanged ? 'params changed' : 'params'}>
+      {notes.map((note) => (
+        <span key={note} class="tag changed">
+          {note}
+        </span>
+      ))}
+      <Params
+        params={hasChanged ? changed : params}
+        max={hasChanged ? CHANGES_SHOWN : PARAMS_SHOWN}
+      />
+    </span>
   );
 }
 

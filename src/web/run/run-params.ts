@@ -7,9 +7,9 @@ import { userParams } from '../../core/text/generated-runs.ts';
  * Returns the parameters, with uploaded files shown by name. Names with a slash, such as
  * `source/`, belong to the run's source files and are omitted.
  */
-export function shownParams({ run, params }: RunTableJson): Record<string, unknown> {
+export function shownParams({ run, params, spelledParams }: RunTableJson): Record<string, unknown> {
   return Object.fromEntries(
-    Object.entries(userParams({ command: run.command, params }))
+    Object.entries(userParams({ command: run.command, params: { ...params, ...spelledParams } }))
       .filter(([name]) => !name.includes('/'))
       .map(([name, value]) => {
         const file = (value ?? {}) as {

@@ -58,6 +58,11 @@ function TriggerList() {
           {error}
         </Banner>
       )}
+      {value && query('trigger') !== '' && !all.some(isNamedInUrl) && (
+        <Banner state="warning" title="This trigger does not exist">
+          There is no trigger <code>{query('trigger')}</code>. It may have been removed.
+        </Banner>
+      )}
       {value ? (
         <Triggers key={kind.id} kind={kind} triggers={of(kind)} />
       ) : (
@@ -79,8 +84,8 @@ function Triggers({
   triggers: readonly TriggerSummaryJson[];
 }) {
   const limit = useSignal(ROWS_STEP);
-  const selected = triggers.find(isNamedInUrl) ?? triggers[0];
-  if (selected === undefined)
+  const selected = query('trigger') === '' ? triggers[0] : triggers.find(isNamedInUrl);
+  if (triggers.length === 0)
     return (
       <Card>
         <Empty icon={kind.icon} title={`No ${kind.plural} yet`}>
@@ -102,7 +107,7 @@ function Triggers({
           </div>
         ) : null}
       </Card>
-      <TriggerDetails key={selected.id} kind={kind} trigger={selected} />
+      {selected && <TriggerDetails key={selected.id} kind={kind} trigger={selected} />}
     </>
   );
 }

@@ -16,15 +16,16 @@ import {
   keptParams,
   isStarting,
   openForm,
-  setText,
   start,
   startBlocker,
   text,
+  typeText,
+  hasUnsavedWork,
 } from '../new-run/new-run-model.ts';
 import { ParamForm, PipelineCard } from '../new-run/pipeline-form.tsx';
 import { RunPreview } from '../new-run/preview.tsx';
 import { SourceCard } from '../new-run/source-card.tsx';
-import { go } from '../route.ts';
+import { go, guardLeaving } from '../route.ts';
 import { Button } from '../ui/button.tsx';
 import { InlineCodeText } from '../ui/components.tsx';
 import { dayAndTime } from '../ui/day-and-time.ts';
@@ -133,7 +134,12 @@ function useEdited(edit: string): { edited?: TriggerJson; problem: string } {
         },
         (error: unknown) => (state.value = { problem: errorText(error) }),
       );
+    // The draft of a new trigger is kept, so only an edit can be lost.
+    const endGuard = guardLeaving(
+      () => edit === '' || !hasUnsavedWork() || confirm('Discard your changes to this trigger?'),
+    );
     return () => {
+      endGuard();
       isOpen = false;
       discardEdit();
     };
@@ -203,7 +209,7 @@ function Choices({ kind, known }: { kind: TriggerKind; known: PipelineCheckJson 
               icon="plus"
               role="runner"
               disabled={/^on *:/m.test(text.value)}
-              onClick={() => setText(withKey(text.value, key)!)}
+              onClick={() => typeText(withKey(text.value, key)!)}
             >
               {label}
             </Button>

@@ -11,7 +11,7 @@ import { now } from '../api/cluster.ts';
 import { reloadAll } from '../api/use-query.ts';
 import { whyNot } from '../api/viewer.ts';
 import { write, change } from '../api/writes.tsx';
-import { isUnmodifiedClick, setQuery } from '../route.ts';
+import { isUnmodifiedClick, query, setQuery } from '../route.ts';
 import { Button } from '../ui/button.tsx';
 import { when, zoneSuffix } from '../ui/format.ts';
 import { dayAndTime } from '../ui/day-and-time.ts';
@@ -342,6 +342,7 @@ function Actions(props: {
   const remove = async (): Promise<void> => {
     const { warning } = await change('DELETE', 'triggers/{trigger}', triggerParam(trigger));
     if (warning) toast(warning.message, 'warning');
+    if ([name, trigger.id].includes(query('trigger'))) setQuery({ trigger: '' });
   };
   return (
     <span class="row">

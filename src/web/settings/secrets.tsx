@@ -32,7 +32,8 @@ export function Secrets() {
     const name = edited.value || (fields.get('name') as string);
     if (edited.value === '' && value?.secrets.some((secret) => secret.name === name))
       throw new Error(`${name} already exists. Use Replace to change its value.`);
-    const body = { value: fields.get('value') as string };
+    // `skein secret set` drops a final newline too.
+    const body = { value: (fields.get('value') as string).replace(/\r?\n$/, '') };
     report(`Saved ${name}`, await change('PUT', 'secrets/{secret}', { secret: name, body }));
   };
   return (
@@ -76,7 +77,9 @@ export function Secrets() {
               spellcheck={false}
               autocapitalize="off"
             />
-            <span class="sub">It cannot be shown again after you save it.</span>
+            <span class="sub">
+              It cannot be shown again after you save it. A final newline is dropped.
+            </span>
           </div>
         </FormDialog>
       )}

@@ -1,9 +1,11 @@
 /** The parts that the sections of the Settings page share. */
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
+import { useEffect, useRef } from 'preact/hooks';
 import type { WarningJson } from '../../http/views/common.ts';
 import { errorText } from '../api/api.ts';
 import { can, type Role, whyNot } from '../api/viewer.ts';
+import { query } from '../route.ts';
 import { Button } from '../ui/button.tsx';
 import { InlineCodeText } from '../ui/components.tsx';
 import { Dialog } from '../ui/dialog.tsx';
@@ -33,8 +35,13 @@ interface SectionProps {
 
 export function Section(props: SectionProps) {
   const { title, about, add, onAdd, error, rows, children } = props;
+  const section = useRef<HTMLElement>(null);
+  const isNamed = query('section') === title;
+  useEffect(() => {
+    if (isNamed) section.current!.scrollIntoView();
+  }, [isNamed]);
   return (
-    <section class="setting" aria-label={title}>
+    <section ref={section} class="setting" aria-label={title}>
       <div>
         <h2>{title}</h2>
         <p>{about}</p>

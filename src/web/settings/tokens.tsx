@@ -143,7 +143,13 @@ function NewToken({ created, onClose }: { created: TokenCreatedJson; onClose: ()
   const text = useRef<HTMLElement>(null);
   const isCopied = useSignal(false);
   return (
-    <Dialog title={`Token ${created.name}`} onClose={onClose}>
+    <Dialog
+      title={`Token ${created.name}`}
+      closeQuestion={
+        isCopied.value ? '' : 'Close without copying the token? It cannot be shown again.'
+      }
+      onClose={onClose}
+    >
       <p class="soft">Copy the token now. It will not be shown again.</p>
       <code ref={text} class="snippet">
         {created.token}

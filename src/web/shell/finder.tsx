@@ -16,7 +16,7 @@ import { Dialog } from '../ui/dialog.tsx';
 import { when } from '../ui/format.ts';
 import { Icon, StatusIcon } from '../ui/icon.tsx';
 import { overlay } from '../ui/keys.ts';
-import { PageLink, TABS_SHOWN } from './navigation.tsx';
+import { LogOut, PageLink, TABS_SHOWN } from './navigation.tsx';
 import { pages, pipelinePath } from '../pages.ts';
 import { go, path } from '../route.ts';
 import { openRun } from '../run/run-store.ts';
@@ -25,6 +25,13 @@ import { runTitle } from '../../core/text/run-title.ts';
 const OF_EACH = 8;
 /** This many runs come before the pipelines and triggers, which a long list would hide. */
 const RUNS_FIRST = 2;
+
+/** The titles of the sections of the Settings page. */
+const settings = [
+  ['Secrets', 'lock'],
+  ['API tokens', 'key'],
+  ['Notifications', 'bell'],
+] as const;
 
 interface Found {
   readonly icon: ComponentChildren;
@@ -54,6 +61,7 @@ function More() {
           <PageLink key={page[0]} page={page} />
         ))}
       </nav>
+      <LogOut />
       <button type="button" class="button" onClick={close}>
         Close
       </button>
@@ -223,6 +231,14 @@ function foundFor(text: string, { known, past, triggers }: Searched): Found[] {
     pages
       .filter(([, name]) => hasIt(name))
       .map(([to, name, icon]): Found => ({ icon: <Icon name={icon} />, what: 'page', name, to })),
+    settings
+      .filter(([name]) => wanted !== '' && hasIt(name))
+      .map(([name, icon]): Found => ({
+        icon: <Icon name={icon} />,
+        what: 'settings',
+        name,
+        to: `/settings?section=${encodeURIComponent(name)}`,
+      })),
   ].flatMap((list) => list.slice(0, OF_EACH));
 }
 

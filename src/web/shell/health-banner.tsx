@@ -18,22 +18,27 @@ import { StatusIcon } from '../ui/icon.tsx';
 import { Banner } from '../ui/layout.tsx';
 import { dismissed, health, lastSeen, returned } from './health-store.ts';
 import { concernsOnlyTriggers, unconfirmed } from './health.ts';
+import { isOnline } from '../nodes/node-status.ts';
+
+/** These are all other nodes of a cluster of five. */
+const OTHER_NODES_MAX = 4;
 
 /** Appears on every page while its data is out of date. */
 export function StaleBanner() {
   const { isStale, state, heading } = health.value;
   if (!isStale) return null;
-  const other = isUnresponsive.value ? otherNode() : undefined;
+  const others = isUnresponsive.value ? otherNodes() : [];
   return (
     <Banner
       state={state}
       title={heading}
       actions={
-        other && (
-          <a class="button small" href={other.url}>
-            Open on {other.name}
+        others.length > 0 &&
+        others.map(({ name, url }) => (
+          <a key={url} class="button small" href={url}>
+            Open on {name}
           </a>
-        )
+        ))
       }
     >
       <HealthText />
@@ -56,19 +61,24 @@ export function HealthText() {
   );
 }
 
-/** Returns the address of this page on another node that the browser can probably reach. */
-function otherNode(): { readonly name: string; readonly url: string } | undefined {
+/**
+ * Returns the addresses of this page on the other nodes. Some of them may have failed too, which the
+ * page cannot find out.
+ */
+function otherNodes(): { readonly name: string; readonly url: string }[] {
   const loopback = /^https?:\/\/(?:127\.|localhost\b|\[::1\])/;
-  const all = nodes.value
-    .filter(({ self, state }) => !self && state === 'alive')
-    .flatMap(({ name, capabilities }) =>
-      (capabilities.httpUrls ?? []).map((url) => ({ name, url })),
-    )
-    .filter(({ url }) => /^https?:\/\//.test(url) && url !== location.origin);
-  const found =
-    all.find(({ url }) => !loopback.test(url)) ??
-    (loopback.test(location.origin) ? all[0] : undefined);
-  return found && { name: found.name, url: `${found.url}${location.pathname}${location.search}` };
+  return nodes.value
+    .filter((node) => !node.self && isOnline(node))
+    .flatMap(({ name, capabilities: { httpUrls = [] } }) => {
+      const urls = httpUrls.filter((url) => /^https?:\/\//.test(url) && url !== location.origin);
+      const found =
+        urls.find((url) => !loopback.test(url)) ??
+        (loopback.test(location.origin) ? urls[0] : undefined);
+      return found === undefined
+        ? []
+        : { name, url: `${found}${location.pathname}${location.search}` };
+    })
+    .slice(0, OTHER_NODES_MAX);
 }
 
 /**

@@ -1,11 +1,13 @@
 /** The sidebar, and the top bar and tab bar that replace it on phones. */
 import type { ComponentChildren } from 'preact';
 import { grouped } from '../../core/text/count.ts';
-import { status } from '../api/cluster.ts';
+import { call } from '../api/api.ts';
+import { isLockedOut, status } from '../api/cluster.ts';
 import { queuedCount } from '../api/queued-count.ts';
 import { viewer } from '../api/viewer.ts';
 import { mainPages, toolPages, type pages } from '../pages.ts';
 import { follow, path } from '../route.ts';
+import { Button } from '../ui/button.tsx';
 import { Badge, Link } from '../ui/components.tsx';
 import { Icon, Logo, statuses, StatusIcon } from '../ui/icon.tsx';
 import { overlay } from '../ui/keys.ts';
@@ -109,9 +111,26 @@ function Connection() {
   const name = status.value?.node.name;
   const role = viewer.value?.role ?? 'admin';
   return (
-    <p class="sidebar-foot">
-      {name && `Connected to ${name}${role === 'admin' ? '' : ` as a ${role}`}`}
+    <p class="sidebar-foot row">
+      <span class="grow">
+        {name && `Connected to ${name}${role === 'admin' ? '' : ` as a ${role}`}`}
+      </span>
+      <LogOut class="small quiet" />
     </p>
+  );
+}
+
+export function LogOut(props: { class?: string }) {
+  const logOut = async (): Promise<void> => {
+    await call('DELETE', 'session', {});
+    // A page with a draft may refuse to be reloaded, and must not stay readable.
+    isLockedOut.value = true;
+    location.reload();
+  };
+  return (
+    <Button {...props} onClick={logOut}>
+      Log out
+    </Button>
   );
 }
 

@@ -86,10 +86,13 @@ export function Button(props: ButtonProps) {
     <>
       <button
         {...shared}
-        type={type}
-        disabled={isDisabled}
+        type={refusal === '' ? type : 'button'}
+        disabled={refusal === '' && isDisabled}
+        aria-disabled={refusal !== '' || undefined}
         aria-busy={isBusy.value}
         onClick={({ detail }) => {
+          // A phone shows no tooltips, so a tap gives the reason.
+          if (refusal !== '') return toast(refusal, 'warning');
           // The first half of a double click may have moved another item's button under the pointer.
           if (detail > 1 && props.role !== undefined) return;
           if (confirm) isAsking.value = true;

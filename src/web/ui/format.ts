@@ -57,8 +57,9 @@ export function withLocalTimes(text: string, now: number): string {
  */
 export function zoneSuffix(at: string, zones: readonly string[]): string {
   const date = new Date(at);
-  const local = date.toLocaleString('en');
-  if (zones.every((timeZone) => date.toLocaleString('en', { timeZone }) === local)) return '';
+  const timeIn = (timeZone?: string): string =>
+    new Intl.DateTimeFormat('en', { timeZone, timeStyle: 'short' }).format(date);
+  if (zones.every((zone) => timeIn(zone) === timeIn())) return '';
   const parts = new Intl.DateTimeFormat(undefined, { timeZoneName: 'short' }).formatToParts(date);
   return ` ${parts.find(({ type }) => type === 'timeZoneName')?.value ?? 'local time'}`;
 }

@@ -123,7 +123,7 @@ scenario(
     })()`);
         await text.dispatchEvent('drop', { dataTransfer: dropped });
         await page.getByText(/^zip.*requires label rocket, which no online node has/).waitFor();
-        await page.getByRole('spinbutton', { name: 'times' }).fill('2');
+        await page.getByRole('textbox', { name: 'times' }).fill('2');
         // The first connection breaks, and the upload continues.
         await page.route('**/blobs?upload=*', (route) => route.abort('connectionreset'), {
           times: 1,

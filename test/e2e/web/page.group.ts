@@ -5,5 +5,6 @@ import './page-module.e2e.ts';
 import './page-nodes.e2e.ts';
 import './page-reach.e2e.ts';
 import './page-settings.e2e.ts';
+import './page-stalled.e2e.ts';
 import './page-takeover.e2e.ts';
 import './page-times.e2e.ts';

@@ -51,6 +51,24 @@ scenario(
       await page.close();
     });
 
+    await step(
+      'says that modules ran twice if both sides of a partition finish a run',
+      async () => {
+        const machines = 'anser:4,branta:4,chen:4,dafila:4,eider:4';
+        const actions = '500ms+cut+1,2/3,4,5;2500ms+submit+film';
+        const { page } = await openPage(
+          node,
+          `/simulator#seed=1&machines=${machines}&do=${actions}`,
+        );
+        await page
+          .getByText(/modules ran twice\./)
+          .first()
+          .waitFor({ timeout: 120_000 });
+        assert.equal(await page.getByText('No module had to run twice').count(), 0);
+        await page.close();
+      },
+    );
+
     await step('rewinds and branches the simulation by keyboard alone', async () => {
       const { page, wrong } = await openPage(node, '/simulator');
       const branta = page.getByRole('button', { name: /^branta/ });

@@ -4,7 +4,7 @@ import type { Wait } from '../../../records/automation/wait.ts';
 import { anyRequires } from './matching.ts';
 import { modulePolicy } from './policy.ts';
 import { submittedTaskOf } from './submitted-task.ts';
-import { DELAY_MODULE } from './task-modules.ts';
+import { DELAY_MODULE } from '../../text/waits.ts';
 import type { Limit, ModuleSpec, RunSpec } from './types.ts';
 import { DURATION_MS_MAX } from '../../../records/limits.ts';
 import { withInputFile } from './input-file.ts';

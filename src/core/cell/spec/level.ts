@@ -35,6 +35,8 @@ export const featureLevels = {
   queuedJobsSpared: 11,
   /** The command `cancelRuns` exists, and a `rerun` can have `keepsDueTime`. */
   selectedRuns: 11,
+  /** The summaries of the history have `pipelineDigest`. */
+  pipelineDigests: 11,
   /** A repair has `continuedKeys`, and the table `startedJobs` is written. */
   continuedRepairs: 11,
   /** `fail-fast` lets the effectful modules and items that have started finish. */

@@ -16,9 +16,6 @@ export const INPUT_FILE = '_SKEIN_INPUT';
 /** The output value in which a task that has thrown `RetryLater` reports its delay, in ms. */
 export const POSTPONED_OUTPUT = 'skein-postponed';
 
-/** The module that waits for a job's `delay`. No task has a space in its name. */
-export const DELAY_MODULE = 'job delay';
-
 export function isTaskModule({ action }: ModuleSpec): boolean {
   return action.type === 'bundle' && action.export === TASK_EXPORT;
 }

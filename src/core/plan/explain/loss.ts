@@ -107,7 +107,9 @@ export function* workLoss(
     for (const module of run.modules) {
       if (slice.spent(1)) yield undefined;
       if (isOnlyOn(state, module, node)) lost.push(module);
-      if (!isOver && !isFinal(module.phase) && isStranded(module.requirement))
+      // A `foreach` module is not counted beside its items.
+      const hasItems = (run.expansions.get(module.index)?.count ?? 0) > 0;
+      if (!isOver && !hasItems && !isFinal(module.phase) && isStranded(module.requirement))
         loss.stranded.add(module);
     }
     if (isOver) for (const module of lost) loss.gone.add(module);

@@ -71,6 +71,10 @@ export const historyRunSchema = z
       description: 'False if the run has expired, so that only this summary is left',
     }),
     file: z.string().exactOptional().meta({ description: 'The watched file that started the run' }),
+    pipelineDigest: z
+      .string()
+      .exactOptional()
+      .meta({ description: 'Differs between runs whose pipeline files differ' }),
     params: z.record(z.string(), z.string()).meta({
       description: `For display: values are cut at ${HISTORY_VALUE_LENGTH_MAX} characters, and files are given by name`,
     }),

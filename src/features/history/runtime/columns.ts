@@ -2,6 +2,7 @@
 import type { HistoryFilter } from '../../../runtime/api/history.ts';
 import { fitsPattern } from '../../../runtime/client/views/run-list.ts';
 import type { SummaryHead } from './summary.ts';
+import { hasWholeWords } from '../../../runtime/client/views/run-search.ts';
 
 export const columnNames = [
   'run',
@@ -78,11 +79,16 @@ export function conditionsOf(filter: HistoryFilter): (readonly Test[])[] {
     ...when(filter.commit?.toLowerCase(), (prefix) => [begins('commit', prefix)]),
     ...when(filter.run?.toLowerCase(), (prefix) => [begins('run', prefix)]),
     ...when(filter.find?.toLowerCase(), (text) => [
-      { column: 'text', contains: text, fits: (value) => value.includes(text) },
+      { column: 'text', contains: text, fits: (value) => hasText(value, text) },
       ...(/^[\da-f]{4,}$/.test(text) ? [begins('commit', text)] : []),
       ...(/^[a-z2-9]{4,}-[\da-f]*$/.test(text) ? [begins('run', text)] : []),
     ]),
   ];
+}
+
+/** `key=value` must be a whole parameter, or whole words of another field. */
+function hasText(cell: string, text: string): boolean {
+  return /^[\w.-]+=./.test(text) ? hasWholeWords(cell, text) : cell.includes(text);
 }
 
 function equals(column: ColumnName, text: string): Test {

@@ -2,8 +2,9 @@
  * Makes the summary of a run. It takes nothing from the environment, the commands, the output values
  * or the logs, which is where secrets can occur.
  */
-import { paramText } from '../../../core/cell/spec/param-text.ts';
-import { declaredParams } from '../../../core/cell/spec/files/source.ts';
+import { paramText, shownParams } from '../../../core/cell/spec/param-text.ts';
+import { supports } from '../../../core/cell/spec/level.ts';
+import { Hasher } from '../../../core/lib/hash.ts';
 import { isRejected } from '../../../core/cell/state/accessors.ts';
 import { itemsOf } from '../../../core/cell/state/foreach.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../../core/cell/state/state.ts';
@@ -12,6 +13,8 @@ import type { HistoryModule, StoredSummary } from '../../../runtime/api/history.
 import { runSummary, shownPhase } from '../../../runtime/client/views/views.ts';
 import { HISTORY_MODULES_MAX, HISTORY_PARAMS_MAX, HISTORY_VALUE_LENGTH_MAX } from './limits.ts';
 
+const DIGEST_LENGTH = 12;
+
 export type SummaryHead = Omit<StoredSummary, 'moduleList' | 'modulesOmitted'>;
 
 export function summaryHeadOf(state: CellState, run: RunRecord): SummaryHead {
@@ -19,7 +22,10 @@ export function summaryHeadOf(state: CellState, run: RunRecord): SummaryHead {
   const { startedBy, trigger, failure } = rest;
   const git = rest.git ?? pushOf(run);
   const file = run.spec.occasion?.subject.file ?? '';
-  const given = { ...declaredParams(run.spec.params), ...run.spec.origin?.written };
+  const given = shownParams(run.spec);
+  const pipelineDigest = supports(state.level, 'pipelineDigests')
+    ? pipelineDigestOf(run)
+    : undefined;
   const names = Object.keys(given).sort();
   const params = names
     .slice(0, HISTORY_PARAMS_MAX)
@@ -39,9 +45,15 @@ export function summaryHeadOf(state: CellState, run: RunRecord): SummaryHead {
     ...(git && { git }),
     ...(file !== '' && { file }),
     ...(failure && { failure }),
+    ...(pipelineDigest !== undefined && { pipelineDigest }),
     params: Object.fromEntries(params),
     paramsOmitted: names.length - params.length,
   };
+}
+
+/** The name of the text's bundle is its hash. It is hashed again, so that it cannot be used to read the file. */
+function pipelineDigestOf({ spec: { origin } }: RunRecord): string | undefined {
+  return origin && new Hasher().text(origin.bundle).hex().slice(0, DIGEST_LENGTH);
 }
 
 /** Returns the push that started a run, which stands in for a checkout if the run has none. */

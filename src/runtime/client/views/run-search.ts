@@ -109,15 +109,11 @@ export class RunSearch {
     }
   }
 
-  /** `key=value` counts only as a whole word, so that `n=1` does not match `n=12`. */
   #isIn(text = ''): boolean {
     const lower = text.toLowerCase();
-    if (this.#pair === undefined) return lower.includes(this.#lower);
-    const parts = lower.split(this.#lower);
-    return parts.some(
-      (after, at) =>
-        at > 0 && !/[\p{L}\p{N}_]$/u.test(parts[at - 1]!) && !/^[.-]?[\p{L}\p{N}_]/u.test(after),
-    );
+    return this.#pair === undefined
+      ? lower.includes(this.#lower)
+      : hasWholeWords(lower, this.#lower);
   }
 
   /** A finished run no longer names the file of its task, but its trigger does. */
@@ -128,6 +124,15 @@ export class RunSearch {
       jobOptionDigest(file, name, this.#text),
     );
   }
+}
+
+/** Whether a text has these words, so that `n=1` is in neither `n=12` nor `n=1.5`. */
+export function hasWholeWords(text: string, words: string): boolean {
+  const parts = text.split(words);
+  return parts.some(
+    (after, at) =>
+      at > 0 && !/[\p{L}\p{N}_]$/u.test(parts[at - 1]!) && !/^[.-]?[\p{L}\p{N}_]/u.test(after),
+  );
 }
 
 /** Whether a field whose path ends with `key`, such as `id` or `user.id`, has or lists the value. */

@@ -16,6 +16,7 @@ import type { RunListOptions } from '../../api.ts';
 import { isDue, matchingJobs, type ListTime } from './listed-jobs.ts';
 import { filterOf, recordReader } from './run-list.ts';
 import { supports } from '../../../core/cell/spec/level.ts';
+import { lastNumber } from '../../../core/cell/batches/numbers.ts';
 
 /** Deriving the ID of a run costs this many `Slice` steps. */
 const ID_STEPS = 10;
@@ -56,9 +57,7 @@ interface Moment extends ListTime {
 
 /** Call this before the list is made, and its result with the list's count. */
 export function momentOfList(state: CellState, { now, wall }: ListTime): (count: number) => string {
-  let numberMax = state.backlog.jobs.last?.number ?? 0;
-  for (const number of state.runs.keys()) numberMax = Math.max(numberMax, number);
-  const fields = [state.cellId, numberMax, ...[state.now, now, wall].map(Math.ceil)];
+  const fields = [state.cellId, lastNumber(state), ...[state.now, now, wall].map(Math.ceil)];
   return (count) => [...fields, count].join('_');
 }
 

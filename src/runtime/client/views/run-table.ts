@@ -131,11 +131,12 @@ export function* runTable(
     if (slice.spent(ROW_STEPS)) yield undefined;
   }
   shown.close();
-  const { params, tableWarnings } = run.spec;
+  const { params, origin, tableWarnings } = run.spec;
   return {
     sequence,
     run: summary,
     params,
+    ...(Object.keys(origin?.written ?? {}).length > 0 && { spelledParams: origin!.written }),
     ...(packages.length > 0 && { packages }),
     ...(tableWarnings && { tableWarnings }),
     nodes,

@@ -3,7 +3,15 @@ import { useMemo } from 'preact/hooks';
 import { grouped } from '../../../core/text/count.ts';
 import { setQuery } from '../../route.ts';
 import { ItemIcon, statusOf, type Items } from './item-status.tsx';
-import { labelOf, numberIn, type Column, type Pivot, type Row } from './sweep.ts';
+import {
+  digitsFor,
+  hasSucceeded,
+  labelOf,
+  numberIn,
+  type Column,
+  type Pivot,
+  type Row,
+} from './sweep.ts';
 
 /** A larger matrix shows the part that contains the selected item. */
 const COLUMNS_MAX = 5;
@@ -26,12 +34,16 @@ export function Matrix({
   const ranked = useMemo(
     () =>
       series
-        .flatMap(({ rows }) => rows.flatMap((row) => numberIn(metric, row) ?? []))
+        .flatMap(({ rows }) =>
+          rows.filter(hasSucceeded).flatMap((row) => numberIn(metric, row) ?? []),
+        )
         .toSorted((a, b) => (isHighBest ? b - a : a - b)),
     [pivot, metric, isHighBest],
   );
+  const digits = useMemo(() => digitsFor(ranked, 2), [ranked]);
   const heatOf = (value: number): number => {
     const rank = ranked.indexOf(value);
+    if (rank === -1) return 1;
     return rank === 0 ? 4 : 3 - Math.floor((3 * rank) / ranked.length);
   };
   const columns = pageOf(values, values.indexOf(across.cell(selected)), COLUMNS_MAX);
@@ -80,7 +92,7 @@ export function Matrix({
                 const text =
                   number === undefined
                     ? progress || metric.cell(row).trim()
-                    : cellText(metric.cell(row), number);
+                    : cellText(metric.cell(row), number, digits);
                 const label = `${labelOf([across, ...others], row)}: ${text || word}`;
                 return (
                   <td key={value}>
@@ -121,10 +133,11 @@ function pageOf<T>(list: readonly T[], index: number, size: number): readonly T[
   return list.slice(first, first + size);
 }
 
-/** Rounds a number that is too long for a cell. */
-function cellText(text: string, value: number): string {
+/** Rounds a number that is too long for a cell, but to no fewer than `digits` digits. */
+function cellText(text: string, value: number, digits: number): string {
   if (text.length <= 6) return text;
   const size = Math.abs(value);
-  if (size !== 0 && (size < 0.001 || size >= 1e6)) return value.toExponential(1);
-  return String(size >= 1000 ? Math.round(value) : Number(value.toPrecision(size < 0.1 ? 2 : 4)));
+  if (size !== 0 && (size < 0.001 || size >= 1e6)) return value.toExponential(digits - 1);
+  const usual = size >= 1000 ? Math.round(size).toString().length : size < 0.1 ? 2 : 4;
+  return String(Number(value.toPrecision(Math.max(usual, digits))));
 }

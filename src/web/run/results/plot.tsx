@@ -3,15 +3,7 @@ import { useMemo } from 'preact/hooks';
 import { fitWidth } from '../../../core/text/phrase.ts';
 import { setQuery } from '../../route.ts';
 import { alignedTickTexts, scaleOf, tickText } from './scale.ts';
-import {
-  areNumbers,
-  labelOf,
-  numberIn,
-  shortValue,
-  type Column,
-  type Pivot,
-  type Row,
-} from './sweep.ts';
+import { areNumbers, labelOf, numberIn, type Column, type Pivot, type Row } from './sweep.ts';
 
 const WIDTH = 338;
 const HEIGHT = 284;
@@ -54,7 +46,17 @@ interface Layout {
   }[];
 }
 
-export function Plot({ pivot, metric, selected }: { pivot: Pivot; metric: Column; selected: Row }) {
+export function Plot({
+  selectedValue,
+  pivot,
+  metric,
+  selected,
+}: {
+  selectedValue: string;
+  pivot: Pivot;
+  metric: Column;
+  selected: Row;
+}) {
   const layout = useMemo(() => layoutOf(pivot, metric), [pivot, metric]);
   if (layout === undefined)
     return (
@@ -128,7 +130,7 @@ export function Plot({ pivot, metric, selected }: { pivot: Pivot; metric: Column
               y={chosen.y + (chosen.y > BOTTOM - 16 ? -8 : 16)}
               text-anchor={isRight ? 'end' : 'start'}
             >
-              {shortValue(metric.cell(selected))}
+              {selectedValue}
             </text>
           </g>
         )}

@@ -6,6 +6,7 @@ import { setQuery } from '../../route.ts';
 import { Icon } from '../../ui/icon.tsx';
 import { ItemIcon, statusOf, type Items } from './item-status.tsx';
 import {
+  hasSucceeded,
   numberIn,
   shortValue,
   startsDescending,
@@ -63,8 +64,10 @@ export function ResultsTable({
   const shown = rows.slice(first, first + ROWS_RENDERED);
   const outputs = sweep.outputs.slice(0, OUTPUTS_MAX);
   const { by } = order;
-  const best = by !== undefined && sweep.metrics.includes(by) ? numberIn(by, rows[0]!) : undefined;
-  const isBest = (row: Row): boolean => best !== undefined && numberIn(by!, row) === best;
+  const winner = rows.find(hasSucceeded);
+  const best = by && winner && sweep.metrics.includes(by) ? numberIn(by, winner) : undefined;
+  const isBest = (row: Row): boolean =>
+    best !== undefined && hasSucceeded(row) && numberIn(by!, row) === best;
   return (
     <>
       <div
@@ -121,7 +124,7 @@ export function ResultsTable({
                     title={column.cell(row)}
                   >
                     <Value
-                      text={shortValue(column.cell(row))}
+                      text={shortValue(column, sweep.rows, row)}
                       isBest={column === by && isBest(row)}
                     />
                   </td>

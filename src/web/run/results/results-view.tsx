@@ -20,6 +20,8 @@ import {
   csvOf,
   distinct,
   filtered,
+  hasSucceeded,
+  shortValue,
   orderOf,
   pivotOf,
   sorted,
@@ -105,7 +107,7 @@ function Results({ sweep, items, name }: { sweep: Sweep; items: Items; name: str
     metrics.find((column) => column === order.by) ??
     metrics[0]!;
   const selected = rows.find((row) => row.name === item) ?? rows[0];
-  const done = sweep.rows.filter(({ phase }) => phase === 'succeeded' || phase === 'cached').length;
+  const done = sweep.rows.filter(hasSucceeded).length;
   const dropped = sweep.rows.filter(({ valuesDropped }) => valuesDropped).length;
   const total = groupedCount(sweep.rows.length, sweep.module === '' ? 'module' : 'item');
   const metricPicker = (
@@ -193,7 +195,12 @@ function Results({ sweep, items, name }: { sweep: Sweep; items: Items; name: str
                 />
               </div>
             </header>
-            <Plot pivot={pivot} metric={metric} selected={selected} />
+            <Plot
+              pivot={pivot}
+              metric={metric}
+              selected={selected}
+              selectedValue={shortValue(metric, sweep.rows, selected)}
+            />
           </section>
           {pivot.others.length === 0 ? null : (
             <Matrix

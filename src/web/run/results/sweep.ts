@@ -60,6 +60,10 @@ export function numberIn(column: Column, row: Row): number | undefined {
   return text !== '' && Number.isFinite(Number(text)) ? Number(text) : undefined;
 }
 
+export function hasSucceeded({ phase }: Row): boolean {
+  return phase === 'succeeded' || phase === 'cached';
+}
+
 const LOWER_IS_BETTER =
   /loss|err|cost|latency|perplexity|time|seconds|(?:^|[_.-])(?:r?mse|mae|ms)$/i;
 const HIGHER_IS_BETTER = /acc|score|f1|auc|precision|recall|reward|throughput/i;
@@ -85,20 +89,42 @@ export function sorted(rows: readonly Row[], { by, isDescending }: Order): reado
   return by === undefined ? rows : ordered(rows, by, isDescending);
 }
 
-/** Returns the rows that match every word. A word such as `batch=64` must match a whole cell. */
+/**
+ * Returns the rows that match every word. `batch=64` must match a whole cell, as it is stored or
+ * shown, and takes the following words if a cell has them, as in `model=resnet 50`.
+ */
 export function filtered({ rows, columns }: Sweep, text: string): readonly Row[] {
-  const tests = text
+  const formsOf = (column: Column, row: Row): string[] =>
+    [column.cell(row), shortValue(column, rows, row)].map((form) => form.toLowerCase());
+  const words = text
     .toLowerCase()
     .split(/\s+/)
-    .filter((word) => word !== '')
-    .map((word) => {
-      const named = columns.find(({ head }) => word.startsWith(`${head.toLowerCase()}=`));
-      if (named === undefined)
-        return (row: Row) => columns.some(({ cell }) => cell(row).toLowerCase().includes(word));
-      const value = word.slice(named.head.length + 1);
-      return (row: Row) => named.cell(row).toLowerCase() === value;
-    });
-  return rows.filter((row) => tests.every((matches) => matches(row)));
+    .filter((word) => word !== '');
+  let matching = rows;
+  while (words.length > 0) {
+    const word = words[0]!;
+    const named = columns.find(({ head }) => word.startsWith(`${head.toLowerCase()}=`));
+    if (named === undefined) {
+      const has = (form: string): boolean => form.includes(word);
+      matching = matching.filter((row) => columns.some((column) => formsOf(column, row).some(has)));
+      words.shift();
+      continue;
+    }
+    const cells = new Set(rows.flatMap((row) => formsOf(named, row)));
+    const values = words.map((_, at) =>
+      words
+        .slice(0, at + 1)
+        .join(' ')
+        .slice(named.head.length + 1),
+    );
+    const last = Math.max(
+      0,
+      values.findLastIndex((value) => cells.has(value)),
+    );
+    matching = matching.filter((row) => formsOf(named, row).includes(values[last]!));
+    words.splice(0, last + 1);
+  }
+  return matching;
 }
 
 export function csvOf({ columns }: Sweep, rows: readonly Row[]): string {
@@ -110,11 +136,39 @@ export function labelOf(keys: readonly Column[], row: Row): string {
   return keys.map(({ head, cell }) => `${head}=${cell(row)}`).join(' ');
 }
 
-/** Shortens a long fraction to five significant digits. Other text is unchanged. */
-export function shortValue(text: string): string {
-  if (!/^-?\d*\.\d{6,}(?:e[+-]?\d+)?$/i.test(text)) return text;
+const LONG_FRACTION = /^-?\d*\.\d{6,}(?:e[+-]?\d+)?$/i;
+const DIGITS_MIN = 5;
+/** More digits would only show the rounding errors of floating-point sums. */
+const DIGITS_MAX = 12;
+const digitsByColumn = new WeakMap<Column, number>();
+
+/** Returns the fewest significant digits, from `digitsMin` on, that tell the numbers apart. */
+export function digitsFor(numbers: readonly number[], digitsMin: number): number {
+  const countAt = (digits: number): number =>
+    new Set(numbers.map((one) => one.toPrecision(digits))).size;
+  const count = countAt(DIGITS_MAX);
+  let digits = digitsMin;
+  while (countAt(digits) < count) digits++;
+  return digits;
+}
+
+/**
+ * Shortens a long fraction as far as the column's values stay distinct. Other text is unchanged.
+ * @param rows All rows of the sweep.
+ */
+export function shortValue(column: Column, rows: readonly Row[], row: Row): string {
+  const text = column.cell(row);
+  if (!LONG_FRACTION.test(text)) return text;
+  const digits =
+    digitsByColumn.get(column) ??
+    digitsFor(
+      rows.flatMap((one) => numberIn(column, one) ?? []),
+      DIGITS_MIN,
+    );
+  digitsByColumn.set(column, digits);
   const value = Number(text);
-  return String(Math.abs(value) >= 1000 ? Number(value.toFixed(2)) : Number(value.toPrecision(5)));
+  const wholeDigits = Math.trunc(Math.abs(value)).toFixed(0).length;
+  return String(Number(value.toPrecision(Math.max(digits, wholeDigits > 3 ? wholeDigits + 2 : 0))));
 }
 
 /** Returns a column's distinct values: by size if all are numbers, or else in the order of the rows. */

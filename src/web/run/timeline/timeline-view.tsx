@@ -1,6 +1,6 @@
 /** The Timeline tab of a run: when and where each module ran, and what is still to come. */
 import { computed } from '@preact/signals';
-import { useMemo } from 'preact/hooks';
+import { useMemo, useRef } from 'preact/hooks';
 import { groupedCount } from '../../../core/text/count.ts';
 import { shortDuration } from '../../../core/text/duration.ts';
 import { nodeNow } from '../../api/api.ts';

@@ -126,9 +126,9 @@ test('refuses a count of another cell, or one that is too low', () => {
   const { run } = cell.start(AS_RUN);
   cell.apply({ type: 'runPause', run, on: true, reason: '' });
   const select = counted(cell, 'cancel', { state: 'ready' });
-  assert.match(String(select(cell.split('other' as never)) as SkeinError), /split or merged/);
+  assert.throws(() => idleOf(select(cell.split('other' as never))), /split or merged/);
   cell.apply({ type: 'runPause', run, on: false, reason: '' });
-  assert.match(String(select() as SkeinError), /more runs have come to match/);
+  assert.throws(() => idleOf(select()), /more runs have come to match/);
 });
 
 test('the reducer spares a job that has started since the count, or is claimed ahead', () => {
