@@ -1,10 +1,9 @@
 /** Checks the options of the client, whose callers may have no type checker. */
 import { hash } from 'node:crypto';
+import { encodedJobKey } from '../../core/lib/job-key.ts';
 import { optionError } from '../../errors.ts';
 import type { SubmitOptions } from './types.ts';
 
-/** A longer key is sent as a digest. A node accepts 128 characters. */
-const KEY_LENGTH_MAX = 120;
 /** Other queues take these for each job. */
 const TASK_OPTIONS: ReadonlySet<string> = new Set(['priority', 'retry']);
 
@@ -23,11 +22,8 @@ export function checkOptions(method: string, options: object, allowed: readonly 
     throw optionError('key', `The key must be a non-empty string, as in { key: 'order-7' }`);
 }
 
-/** Returns a caller's key as it is if an HTTP header can carry it, and otherwise its digest. */
 export function requestKeyFor(key: string): string {
-  if (key.length <= KEY_LENGTH_MAX && /^[\w.:-]+$/.test(key)) return key;
-  // JSON keeps lone surrogates apart, which UTF-8 would not.
-  return `sha256:${hash('sha256', JSON.stringify(key))}`;
+  return encodedJobKey(key, (text) => hash('sha256', text));
 }
 
 export function checkText(value: unknown, what: string): asserts value is string {

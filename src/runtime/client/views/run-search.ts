@@ -1,4 +1,6 @@
 /** Decides whether a run or a stored job matches the text that a user searches for. */
+import { sha256 } from '@noble/hashes/sha2.js';
+import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
 import { taskRunOf } from '../../../core/cell/backlog/job-run.ts';
 import { deployedModuleOf } from '../../../core/cell/occasions/deployed-task.ts';
 import { jobOptionDigest } from '../../../core/cell/spec/job-settings.ts';
@@ -10,6 +12,7 @@ import { execCommandOf, shownErrorOf } from '../../../core/cell/state/names/exec
 import { queueNameOf } from '../../../core/cell/state/scheduling/task-queues.ts';
 import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
+import { encodedJobKey } from '../../../core/lib/job-key.ts';
 import type { RunSummary } from '../../api.ts';
 import { mayBeJob } from './run-state.ts';
 
@@ -27,6 +30,8 @@ export class RunSearch {
   readonly #text: string;
   readonly #lower: string;
   readonly #findsGit: boolean;
+  /** The text as the key of a job, from an HTTP client and from `skein/tasks`. */
+  readonly #keys: readonly (string | undefined)[];
   /** Set if the text is `key=value`. Both are in lower case. */
   readonly #pair: { readonly key: string; readonly value: string } | undefined;
   /** The text as the `unique` value of each task. */
@@ -36,6 +41,8 @@ export class RunSearch {
     this.#text = text;
     this.#lower = text.toLowerCase();
     this.#findsGit = findsGit;
+    this.#keys =
+      text === '' ? [] : [text, encodedJobKey(text, (key) => bytesToHex(sha256(utf8ToBytes(key))))];
     const [, key, value = ''] = /^([\p{L}\p{N}_.-]+)=(.*)$/su.exec(this.#lower) ?? [];
     this.#pair = key === undefined ? undefined : { key, value };
   }
@@ -44,7 +51,7 @@ export class RunSearch {
     const { spec, runId, requestKey } = run;
     if (this.#matchesNames({ name: spec.name, runId, command: execCommandOf(spec), git: spec.git }))
       return true;
-    if (requestKey === this.#text || spec.occasion?.id === this.#text) return true;
+    if (this.#keys.includes(requestKey) || this.#keys.includes(spec.occasion?.id)) return true;
     if (spec.unique !== undefined && spec.unique === this.#uniqueDigest(state, spec)) return true;
     if (this.#matchesParams(spec) || this.#matchesError(run)) return true;
     return mayBeJob(run) && this.#matchesInput(spec.params['input']);
@@ -58,7 +65,7 @@ export class RunSearch {
     if (this.#matchesParams({ params: others })) return true;
     const digest = this.#uniqueDigest(state, spec, template.name);
     return ({ occasion, extras, input = usual }) =>
-      occasion === this.#text ||
+      this.#keys.includes(occasion) ||
       (digest !== undefined && extras?.unique === digest) ||
       this.#matchesInput(input);
   }

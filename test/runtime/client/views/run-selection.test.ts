@@ -16,6 +16,7 @@ import { queueCounts } from '../../../../src/runtime/client/views/task-counts.ts
 import { BacklogCell } from '../../../core/cell/support/backlog-cell.ts';
 import { failed } from '../../../core/cell/support/cells.ts';
 import { isWhole } from '../../../core/cell/support/halves.ts';
+import { requestKeyFor } from '../../../../src/tasks/client/options.ts';
 
 const HOUR_MS = 3_600_000;
 const AS_RUN = { storeFrom: 9000 };
@@ -88,14 +89,14 @@ for (const [form, start] of [
       cell.start({ ...start, input: JSON.stringify({ customer }) });
     const input = JSON.stringify({ user: { id: 'W 1' }, tags: ['a"b'] });
     const unique = jobOptionDigest('./jobs.ts', 'mail', 'page-7');
-    const { run } = cell.start({ ...start, input, unique, key: 'order-7' });
+    const { run } = cell.start({ ...start, input, unique, key: requestKeyFor('order 7') });
     const counts = (...texts: string[]): number[] =>
       texts.map((find) => listed(cell, { find }).count);
     assert.deepEqual(
-      counts('customer=1', 'customer=', 'stomer=1', 'user=w 1', 'order-'),
+      counts('customer=1', 'customer=', 'stomer=1', 'user=w 1', 'order'),
       [2, 0, 0, 0, 0],
     );
-    const matching = ['w 1', 'id=w 1', 'user.id=W 1', 'tags=a"b', 'order-7', 'page-7'];
+    const matching = ['w 1', 'id=w 1', 'user.id=W 1', 'tags=a"b', 'order 7', 'page-7'];
     assert.deepEqual(counts(...matching), [1, 1, 1, 1, 1, 1]);
     cell.finish(run, {
       ...failed(),
