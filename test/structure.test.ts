@@ -31,6 +31,7 @@ const layers = {
     'notifications',
     'waits',
     'backlog',
+    'batches',
     'workers',
     'rules',
     'packs',

@@ -13,7 +13,6 @@ export const PREFIXES = {
   gate: [
     // The simulator finds the most faults per second.
     'sim/scenarios.test.ts',
-    'sim/seeds.test.ts',
     // What a new user does first.
     'hosts/home/readme.',
     'e2e/cli/first-steps.',
@@ -72,7 +71,7 @@ export const PREFIXES = {
     'e2e/releases/mac.',
     'e2e/releases/next-app/',
   ],
-  'old-releases': ['e2e/releases/'],
+  'old-releases': ['e2e/releases/', 'upgrade/'],
   bench: ['bench.', 'e2e/cli/work-benchmark.'],
 } as const satisfies Record<string, readonly string[]>;
 
