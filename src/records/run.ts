@@ -295,7 +295,7 @@ export function restOf(run: RunRest): RunRest {
     const value = run[name as keyof RunRest];
     if (value !== undefined && Object.hasOwn(runRest.fields, name)) rest[name] = value;
   }
-  return rest as RunRest;
+  return rest;
 }
 
 /**

@@ -117,11 +117,11 @@ export async function startJobs(
   await paced(jobs.length * CHECK_STEPS);
   const checked = jobs.map((job, position) => check(request, starter, job, position));
   const early = await startTogether(starter, jobs, checked);
-  const attempts: (Outcome | Promise<Outcome>)[] = [];
+  const attempts: Promise<Outcome>[] = [];
   for (const [position, job] of jobs.entries()) {
     // One job at a time waits for the budget, so that other batches and streams get their share.
     if (early[position] === undefined) await paced(JOB_STEPS + length / LENGTH_PER_STEP);
-    attempts.push(early[position] ?? startAlone(starter, job));
+    attempts.push(Promise.resolve(early[position] ?? startAlone(starter, job)));
   }
   const outcomes = await Promise.all(attempts);
   const answers = outcomes.map(answerOf);

@@ -74,7 +74,7 @@ function submitJobs(cell: BacklogCell, jobs: Sketch[]): Batch {
 
 function shown({ state }: BacklogCell, replies: Accepted[]) {
   const { id } = state.tables.triggers.rows.get('mail')![0]!;
-  const runs = replies.map(({ runId = '' }) => findRunOrJob(state, runId));
+  const runs = replies.map(({ runId }) => runId && findRunOrJob(state, runId));
   return {
     replies,
     runs: runs.map((run) => run && [run.spec, run.phase, run.reason, run.startedBy]),

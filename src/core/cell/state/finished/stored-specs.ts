@@ -32,7 +32,7 @@ export function keepSource(state: CellState, run: RunRecord, spec: RunSpec): voi
  * sorted, because imported ones arrive in any order.
  */
 function* evictionOrder({ sources }: CellState): Generator<RunRecord> {
-  const latestFirst = [...sources.values()].sort(byEnd).reverse();
+  const latestFirst = [...sources.values()].sort(byEnd).toReversed();
   const { failed = [], others = [] } = Object.groupBy(latestFirst, ({ phase }) =>
     phase === 'failed' ? 'failed' : 'others',
   );
