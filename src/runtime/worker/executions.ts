@@ -5,22 +5,15 @@
 import { roundSlots } from '../../core/cell/spec/matching.ts';
 import { codeEditOf } from '../../core/cell/job-code/versions.ts';
 import { secretDenial } from '../../core/cell/secrets/builds.ts';
-import { copiesWanted, makesFinalArtifacts } from '../../core/cell/state/files/copies.ts';
 import { GRACE_MS } from '../../core/cell/spec/limits.ts';
-import { graceMsOf, isExclusive } from '../../core/cell/spec/policy.ts';
+import { isExclusive } from '../../core/cell/spec/policy.ts';
 import type { CarriedClaim, PlacedClaim } from '../../core/cell/rules/partitions/carried-claims.ts';
 import { mutant } from '../../core/lib/mutants.ts';
-import type {
-  ModuleSpec,
-  Outcome,
-  ResultItem,
-  RunningClaim,
-  RunSpec,
-} from '../../core/cell/spec/types.ts';
+import type { Outcome, ResultItem, RunningClaim, RunSpec } from '../../core/cell/spec/types.ts';
 import type { Fence, MemberId, RunId, RunNumber, SessionId } from '../../core/lib/ids.ts';
 import { spaceShortageOf } from '../../ports/disk.ts';
 import { INPUT_BYTES_OUTPUT, type Execution } from '../../ports/executor.ts';
-import type { AssignItem, WorkMessage } from '../../protocol/messages.ts';
+import type { WorkMessage } from '../../protocol/messages.ts';
 import { ENGINE_TOOL } from '../../core/cell/spec/builtin-tools.ts';
 import type { SpaceFailure } from '../blobs/space-shortage.ts';
 import type { NodeContext } from '../context.ts';
@@ -40,7 +33,9 @@ import { Backoff, type BackoffReason } from './backoff.ts';
 import { ModuleLog } from './module-log.ts';
 import { hasCodeOf, SpecCache, type KnownSpec } from './spec-cache.ts';
 import { ClaimSecretOpener, type ClaimSecrets } from '../secrets/claim-secrets.ts';
-import { CallStreams, isStreamable } from './call-streams.ts';
+import { isStreamable } from './call-streams.ts';
+import { newRunning, type Assigned, type Running } from './running.ts';
+import { StreamedClaims } from './streamed-claims.ts';
 import { FailureRule, failsFast } from './failure-rule.ts';
 import { ClaimQueue, type QueuedClaim } from './claim-queue.ts';
 import type { QueuedStart } from '../../core/cell/spec/commands.ts';
@@ -50,7 +45,6 @@ import { SPACE_TAKEN, type SpaceAdmission } from './space-admission.ts';
 import { FullDiskWitness, type FullDiskHooks } from './full-disk-witness.ts';
 import { PROGRAM_MISSING } from './preparation/programs.ts';
 import { resultOf } from './execution-result.ts';
-import { passesFailedFiles } from '../../core/cell/state/failed-files/rule.ts';
 
 const ROUND_SLOT_REST_MS = 2000;
 /** A member waits this long for its replica to get the run of a queued claim, before it asks the leader. */
@@ -64,43 +58,6 @@ const LARGEST_BYTES_MIN = 1024 * 1024;
  */
 const TROUBLE_SHOWN_MS_MIN = 30_000;
 
-interface Running {
-  /** The claim, with the run and module numbers of the current cell. */
-  item: Assigned;
-  readonly module: ModuleSpec;
-  /**
-   * The slots and the bytes of memory that the execution holds until its processes have ended. In a
-   * stream, the oldest call holds them for all.
-   */
-  cpu: number;
-  memory: number;
-  /** Whether its result is waiting, and no queued claim has taken its slot. */
-  hasLeftSlotIdle?: true;
-  gpus: GpuGrant;
-  readonly exclusive: boolean;
-  readonly isStreamable: boolean;
-  /** Logs the execution's end. It is set when the execution begins. */
-  logEnd: ((outcome: Outcome) => void) | undefined;
-  /** Whether the module is assigned only to nodes that advertise a container engine. */
-  readonly needsEngine: boolean;
-  /** The time between SIGTERM and SIGKILL. */
-  readonly graceMs: number;
-  /** When the execution was asked to stop, in monotonic ms. */
-  stoppedAt: number;
-  /**
-   * The number of nodes that must have the files before the result is accepted; 0 if the module has
-   * no file outputs.
-   */
-  readonly copies: number;
-  /** Whether the files of a failure need those copies too, because another module gets them. */
-  readonly copiesFailure: boolean;
-  /** Names the module and its run, if it has file outputs. */
-  readonly origin: string;
-  readonly readerNode: string | undefined;
-  /** For a publisher, the ID of its run. */
-  readonly publisherOf: RunId | undefined;
-}
-
 /**
  * If an execution is still running this long after a stop request, the node offers that many fewer
  * slots. The leader already counts the execution's slots as free.
@@ -110,14 +67,6 @@ const STOPS_LONG_MS = 1_000;
 const IDLE_SLOTS_REPORT_MS = 5;
 /** Sums of fractional slots are inexact. The leader counts in thousandths, so less is an error. */
 const CPU_ROUNDING = 0.0001;
-
-/** A claim, and whether it was granted ahead of a free slot. */
-export type Assigned = AssignItem & {
-  readonly isAhead?: true;
-  readonly takesLargestGpus?: boolean;
-  /** See `Execution.isStillFirst`. */
-  readonly isStillFirst?: () => boolean;
-};
 
 export interface ExecutionsHooks extends FullDiskHooks {
   readonly inputs: Pick<InputGate, 'start' | 'prefetch' | 'cancel' | 'isReady' | 'stream'>;
@@ -173,17 +122,8 @@ export class Executions {
   readonly #foreign = new Map<Fence, Running>();
   /** The executions that were asked to stop and have not ended. */
   readonly #beingStopped = new Set<Running>();
-  readonly #streams: CallStreams<Running>;
-  /**
-   * The executions in streams that are not known to have begun, and what to do with each if it is
-   * returned. Any of them may be running, so they are in `#running` or `#foreign` too.
-   */
-  readonly #streamed = new Map<Running, 'keep' | 'decline'>();
-  /** Returned claims that will be declined in one message. */
-  readonly #toDecline: RunningClaim[] = [];
-  #isAdvanceDue = false;
-  /** Whether a new session waits until `#streamed` is empty. */
-  #isSessionWaiting = false;
+  /** Any streamed claim may be running, so each is in `#running` or `#foreign` too. */
+  readonly #streamed: StreamedClaims;
   readonly #failures = new FailureRule();
   readonly #carried = new CarriedExecutions<Running>();
   readonly #done = new FenceMemory();
@@ -224,7 +164,13 @@ export class Executions {
         return false;
       },
     );
-    this.#streams = new CallStreams(context.ports.executor);
+    this.#streamed = new StreamedClaims(context, {
+      answer: (returned) => {
+        if (returned.length > 0) this.#decline(returned, false);
+        this.#reportAndAdvance();
+      },
+      allSettled: init.changed,
+    });
     this.queue = new ClaimQueue(context, {
       isOpen: () => this.#isOpen(),
       fits: (claim) => this.#fits(claim),
@@ -233,7 +179,7 @@ export class Executions {
         return this.#running.has(claim.item.fence);
       },
       stream: (claim) => this.#stream(claim),
-      recallStreamed: () => this.#recallAllStreamed(),
+      recallStreamed: () => this.#streamed.recallAll(),
       decline: (claims) => this.#decline(claims, false),
       report: init.reportStarts,
     });
@@ -332,8 +278,7 @@ export class Executions {
   /** Returns the fences of the claims that were granted ahead and have not started. */
   queued(): Fence[] {
     const waiting = [...this.#waitingForSpec.values()].filter(({ isAhead }) => isAhead);
-    const streamed = Array.from(this.#streamed.keys(), ({ item }) => item);
-    return [...waiting, ...streamed, ...this.queue.items()].map(({ fence }) => fence);
+    return [...waiting, ...this.#streamed.items(), ...this.queue.items()].map(({ fence }) => fence);
   }
 
   /**
@@ -341,9 +286,9 @@ export class Executions {
    * claims that have not, and `changed` is called once that is known.
    */
   awaitsStreams(): boolean {
-    this.#isSessionWaiting = this.#streamed.size > 0;
-    if (this.#isSessionWaiting) this.forgetWaiting();
-    return this.#isSessionWaiting;
+    const mustWait = this.#streamed.awaitAll();
+    if (mustWait) this.forgetWaiting();
+    return mustWait;
   }
 
   /** Returns the fences of the executions whose slots are idle while their results wait. */
@@ -397,7 +342,7 @@ export class Executions {
   /** Drops the claims that have not started. */
   forgetWaiting(): void {
     this.#waitingForSpec.clear();
-    this.#recallAllStreamed();
+    this.#streamed.recallAll();
     this.queue.clear();
     this.queue.forgetStarts();
   }
@@ -473,7 +418,7 @@ export class Executions {
     this.forgetWaiting();
     this.#done.clear();
     this.#declined.clear();
-    this.#toDecline.length = 0;
+    this.#streamed.forgetReturned();
     this.#cpuUsed = 0;
     this.#init.results.clear();
     this.#specs.clear();
@@ -494,7 +439,7 @@ export class Executions {
    */
   drain(now: boolean): void {
     this.stopping = true;
-    this.#recallAllStreamed();
+    this.#streamed.recallAll();
     this.unpack([]);
     const claims = [...this.#waitingForSpec.values(), ...this.queue.clear()].map(claimOf);
     this.#waitingForSpec.clear();
@@ -538,7 +483,7 @@ export class Executions {
   recall(claims: readonly RunningClaim[]): void {
     for (const { fence } of claims) {
       const running = this.#running.get(fence);
-      if (running !== undefined) this.#recallStreamed(running);
+      if (running !== undefined) this.#streamed.recall(running);
     }
     const unstarted = claims.filter(({ fence }) => !this.#hasStarted(fence));
     for (const { fence } of unstarted) {
@@ -546,6 +491,11 @@ export class Executions {
       if (!mutant(this.#init.context.init, 'returned-claim-started')) this.queue.drop(fence);
     }
     if (unstarted.length > 0) this.#decline(unstarted, false);
+    this.#reportAndAdvance();
+  }
+
+  /** Sends the results and starts that the leader awaits after a recall, and continues the queue. */
+  #reportAndAdvance(): void {
     this.#init.results.flush();
     this.queue.report([]);
     this.queue.advance();
@@ -673,7 +623,7 @@ export class Executions {
     running.cpu = cpu;
     running.memory = item.memory ?? requires.memory;
     this.#cpuUsed += cpu;
-    if (running.isStreamable) this.#streams.begin(running, item.fence, running);
+    this.#streamed.letFollow(running);
     if (exclusive) this.#init.startedExclusive();
     const { isStillFirst } = item;
     const execution = {
@@ -709,21 +659,20 @@ export class Executions {
     const module = spec.modules[templateOf(item)]!;
     if (!isStreamable(module) || this.#foreign.has(item.fence)) return false;
     const { inputs } = this.#init.hooks;
-    const stream = this.#streams.find(requiresOfClaim(module, item));
+    const stream = this.#streamed.find(requiresOfClaim(module, item));
     if (stream === undefined || !this.#isOpen() || !inputs.isReady(execution, files)) return false;
     const opened = this.#openSecrets(item, spec);
     if (opened !== undefined && opened.type !== 'opened') return false;
     const gpus = this.gpus.take({ action: module.action, requires: requiresOfClaim(module, item) });
     if (gpus === undefined) return false;
     const running = this.#register(claim, gpus);
-    this.#streams.join(stream, running);
-    this.#streamed.set(running, 'keep');
+    this.#streamed.add(stream, running);
     const { given, done, exited } = this.#watch(running, execution, opened?.secrets, withdraw);
     inputs.stream(stream.port!, given, {
       begun: () => {
         if (this.#running.get(item.fence) === running) this.queue.started(running.item);
         this.#began(running, execution);
-        this.#settled(running);
+        this.#streamed.settled(running);
       },
       returned: () => this.#returned(running, claim),
       done,
@@ -739,33 +688,10 @@ export class Executions {
   }
 
   /** Records an execution that holds no slot yet. */
-  #register(
-    { item, runId, spec }: KnownSpec & { readonly item: Assigned },
-    gpus: GpuGrant,
-  ): Running {
-    const module = spec.modules[templateOf(item)]!;
-    const copies = copiesWanted(spec, templateOf(item));
-    const isIntermediate = copies === 1 && !makesFinalArtifacts(spec, templateOf(item));
-    const running: Running = {
-      item,
-      module,
-      cpu: 0,
-      memory: 0,
-      gpus,
-      exclusive: isExclusive(module),
-      isStreamable: isStreamable(module),
-      needsEngine: Object.hasOwn(requiresOfClaim(module, item).tools, ENGINE_TOOL),
-      graceMs: graceMsOf(module),
-      stoppedAt: Infinity,
-      copies,
-      copiesFailure: passesFailedFiles(spec, templateOf(item)),
-      origin: copies === 0 ? '' : `${module.name} in run ${runId}`,
-      readerNode: isIntermediate ? undefined : spec.readerNode,
-      publisherOf: module.publishes && runId,
-      logEnd: undefined,
-    };
-    this.#running.set(item.fence, running);
-    this.#carried.note(item.run, runId, () => this.claims());
+  #register(claim: KnownSpec & { readonly item: Assigned }, gpus: GpuGrant): Running {
+    const running = newRunning(claim, gpus);
+    this.#running.set(claim.item.fence, running);
+    this.#carried.note(claim.item.run, claim.runId, () => this.claims());
     return running;
   }
 
@@ -804,14 +730,14 @@ export class Executions {
         if (item.item !== null) hooks.space?.ended(given, outcome, witness.usedBytes);
         this.#gpuWatch.judge(outcome, gpus, module.effectful, (judged) => {
           this.#finished(running, namingGpus(judged, gpus));
-          this.#settled(running);
+          this.#streamed.settled(running);
           this.queue.advance();
         });
       },
       exited: (waiting) => {
         witness.exited();
         hooks.space?.exited(item.fence);
-        if (waiting === 'failure') this.#streams.close(running);
+        if (waiting === 'failure') this.#streamed.closeStream(running);
         // The slot could otherwise start a module that this failure is about to cancel.
         if (waiting === 'failure' && failsFast(module)) return;
         this.#exited(running, waiting !== undefined);
@@ -822,72 +748,27 @@ export class Executions {
   /** Handles a claim that its stream has returned: it is queued again, or declined. */
   #returned(running: Running, claim: QueuedClaim): void {
     const { fence } = running.item;
-    const isKept = this.#streamed.get(running) === 'keep';
+    const isKept = !this.#streamed.isRecalled(running);
     const isForeign = this.#foreign.get(fence) === running;
-    this.#streams.close(running);
+    this.#streamed.closeStream(running);
     this.#beingStopped.delete(running);
     this.#releaseSlot(running);
     (isForeign ? this.#foreign : this.#running).delete(fence);
     if (isKept) this.queue.add(claim);
     else claim.withdraw();
     if (isForeign) this.#carried.delete(fence);
-    else if (!isKept) this.#declineSoon(claimOf(running.item));
-    this.#settled(running);
-    this.#advanceSoon();
-  }
-
-  /** Notes that a streamed claim has begun, ended or been returned. */
-  #settled(running: Running): void {
-    const wasRecalled = this.#streamed.get(running) === 'decline';
-    if (!this.#streamed.delete(running)) return;
-    // The leader waits to hear of each recalled claim.
-    if (wasRecalled) this.#advanceSoon();
-    if (this.#streamed.size > 0 || !this.#isSessionWaiting) return;
-    this.#isSessionWaiting = false;
-    this.#init.context.defer(this.#init.changed);
-  }
-
-  /** Has a streamed claim declined, unless it turns out to have begun. Ignores other executions. */
-  #recallStreamed(running: Running): void {
-    if (!this.#streamed.has(running) || mutant(this.#init.context.init, 'streamed-claim-kept'))
-      return;
-    this.#streamed.set(running, 'decline');
-    this.#streams.close(running);
-  }
-
-  #recallAllStreamed(): void {
-    for (const running of this.#streamed.keys()) this.#streamed.set(running, 'decline');
-    this.#streams.closeAll();
-  }
-
-  #declineSoon(claim: RunningClaim): void {
-    this.#declined.add(claim.fence);
-    this.#toDecline.push(claim);
-  }
-
-  /** Answers the leader and continues the queue, once all the calls of a stream have been returned. */
-  #advanceSoon(): void {
-    if (this.#isAdvanceDue) return;
-    this.#isAdvanceDue = true;
-    this.#init.context.defer(() => {
-      this.#isAdvanceDue = false;
-      if (this.#toDecline.length > 0) this.#decline(this.#toDecline.splice(0), false);
-      this.#init.results.flush();
-      this.queue.report([]);
-      this.queue.advance();
-    });
+    const isDeclined = !isKept && !isForeign;
+    if (isDeclined) this.#declined.add(fence);
+    this.#streamed.returned(running, isDeclined);
   }
 
   /** Frees an execution's slot, or passes it on within its stream. Returns whether it is free. */
   #releaseSlot(running: Running): boolean {
-    const heir = this.#streams.leave(running);
-    if (heir !== undefined) {
-      heir.cpu += running.cpu;
-      heir.memory += running.memory;
-    } else if (this.#running.get(running.item.fence) === running) this.#cpuUsed -= running.cpu;
+    const isFree = !this.#streamed.passSlot(running);
+    if (isFree && this.#running.get(running.item.fence) === running) this.#cpuUsed -= running.cpu;
     running.cpu = 0;
     running.memory = 0;
-    return heir === undefined;
+    return isFree;
   }
 
   /** Lets another claim have the slot of an execution whose result is not ready yet. */
@@ -922,8 +803,7 @@ export class Executions {
   #finished(running: Running, outcome: Outcome): void {
     this.#beingStopped.delete(running);
     this.#freeGpus(running);
-    if (running.isStreamable) this.#streams.measure(outcome);
-    if (!outcome.ok) this.#streams.close(running);
+    this.#streamed.ended(running, outcome);
     this.#releaseSlot(running);
     const {
       item,
@@ -1061,7 +941,7 @@ export class Executions {
         if (mutant(this.#init.context.init, 'gpus-freed-at-stop')) this.#freeGpus(running);
         running.stoppedAt = Math.min(running.stoppedAt, this.#init.context.now());
         this.#beingStopped.add(running);
-        this.#recallStreamed(running);
+        this.#streamed.recall(running);
         this.#init.hooks.inputs.cancel(
           fence,
           'grace',

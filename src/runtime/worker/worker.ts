@@ -13,7 +13,8 @@ import { clockDiffers, CLOCKS_AGREE_MS, isMajority } from '../leader/sessions/cl
 import type { NodeContext } from '../context.ts';
 import type { InputGate } from './input-gate.ts';
 import { Deliveries, type DeliveriesHooks } from './deliveries.ts';
-import { Executions, type Assigned, type ExecutionsHooks } from './executions.ts';
+import { Executions, type ExecutionsHooks } from './executions.ts';
+import type { Assigned } from './running.ts';
 import { FirstClaims } from './first-claims.ts';
 import { LeaderLog } from './leader-log.ts';
 import { ReceivedNeeds } from './received-needs.ts';
