@@ -2,6 +2,7 @@
  * Decides whether a node returns its queue after an execution has ended. Only the leader can tell
  * whether a failure ends a run, or means that the node fails everything, but most do neither.
  */
+import { asksForDelay } from '../../core/cell/rules/executions/postpone.ts';
 import { isWorthRetry } from '../../core/cell/rules/executions/retry.ts';
 import type { ModuleSpec, Outcome } from '../../core/cell/spec/types.ts';
 
@@ -25,6 +26,8 @@ export class FailureRule {
     const code = outcome.error?.code;
     // The leader has stopped the module, and stops the others of its run itself.
     if (code === undefined || code === 'MODULE_CANCELLED') return false;
+    // `RetryLater` says nothing about the node, and ends no run.
+    if (asksForDelay(module, outcome)) return false;
     this.#failuresInARow++;
     const isRetried = attempt < module.retry.attempts && isWorthRetry(module.retry, outcome);
     const cancelsOthers = failsFast(module) && !isRetried;

@@ -14,6 +14,7 @@ import {
   type RunId,
 } from '../../../src/core/lib/ids.ts';
 import type { FilesRef, Outcome, RunSpec } from '../../../src/core/cell/spec/types.ts';
+import { POSTPONED_OUTPUT, TASK_EXPORT } from '../../../src/core/cell/spec/task-modules.ts';
 import { ENGINE_TOOL } from '../../../src/core/cell/spec/builtin-tools.ts';
 import type {
   CallStream,
@@ -880,6 +881,25 @@ test('a failure of a fail-fast module returns the queue only if no retry follows
   const returns = (attempt: number, more = {}): boolean =>
     new FailureRule().returnsQueue({ ...failed(), ...more }, failsFast, attempt);
   assert.deepEqual([returns(1), returns(2), returns(1, { isFinal: true })], [false, true, true]);
+});
+
+test('a task that throws RetryLater never returns the queue, and counts as no failure', () => {
+  const action = {
+    type: 'bundle',
+    bundle: 'code',
+    export: TASK_EXPORT,
+    sourceName: 't.ts',
+  } as const;
+  const task = module('task', [], { action });
+  const threw: Outcome = { ...failed(), error: { code: 'MODULE_THREW', message: '' } };
+  const postponed = { ...threw, values: { [POSTPONED_OUTPUT]: 1000 } };
+  const rule = new FailureRule();
+  const outcomes = [threw, postponed, postponed, postponed, threw, threw];
+  assert.deepEqual(
+    outcomes.map((outcome) => rule.returnsQueue(outcome, task, 1)),
+    [false, false, false, false, false, true],
+  );
+  assert.equal(new FailureRule().returnsQueue(postponed, { ...task, together: ['all'] }, 1), false);
 });
 
 /** Returns a fixture whose slots are held by a stream: call 3 runs, 4 and 5 follow, and 6 is queued. */

@@ -4,22 +4,28 @@ import type { Fence } from '../../../lib/ids.ts';
 import { supports } from '../../spec/level.ts';
 import { sentence } from '../../spec/sentences.ts';
 import { isTaskModule, POSTPONED_OUTPUT } from '../../spec/task-modules.ts';
-import type { CellEvent, Outcome } from '../../spec/types.ts';
+import type { CellEvent, ModuleSpec, Outcome } from '../../spec/types.ts';
 import { specOf } from '../../state/accessors.ts';
 import { POSTPONED_CODE } from '../../state/history/postponed.ts';
 import { editModule } from '../../state/mutate.ts';
 import type { CellState, ModuleRecord } from '../../state/state.ts';
 import { keepExecutionLog, requeueClaim } from './attempts.ts';
 
+/** Whether an execution is that of a task that has thrown `RetryLater`. */
+export function asksForDelay(module: ModuleSpec, { error, values }: Outcome): boolean {
+  const hasDelay = typeof values[POSTPONED_OUTPUT] === 'number';
+  return hasDelay && error?.code === 'MODULE_THREW' && isTaskModule(module);
+}
+
 /** Returns the delay that a failed execution asks for, or undefined for an ordinary failure. */
 export function postponementOf(
   { level }: CellState,
   module: ModuleRecord,
-  { error, values }: Outcome,
+  outcome: Outcome,
 ): number | undefined {
-  const delayMs = values[POSTPONED_OUTPUT];
-  if (typeof delayMs !== 'number' || error?.code !== 'MODULE_THREW') return undefined;
-  if (!supports(level, 'postponedTasks') || !isTaskModule(specOf(module))) return undefined;
+  if (!supports(level, 'postponedTasks') || !asksForDelay(specOf(module), outcome))
+    return undefined;
+  const delayMs = outcome.values[POSTPONED_OUTPUT] as number;
   return delayMs > 0 ? Math.ceil(Math.min(delayMs, DELAY_MS_MAX)) : 0;
 }
 
