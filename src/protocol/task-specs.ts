@@ -2,7 +2,7 @@
  * Remembers the latest specification of each task with its bytes. The next run of that task differs
  * only in a few fields, so nothing else is encoded or decoded again, and the two share their modules.
  */
-import { isTemplate } from '../core/cell/batches/templates.ts';
+import { isTemplate } from '../core/cell/spec/templates.ts';
 import type { RunSpec } from '../core/cell/spec/types.ts';
 import { concatBytes, equalBytes } from '../core/lib/bytes.ts';
 import { trimOldest } from '../core/lib/collections/trim-oldest.ts';

@@ -58,7 +58,7 @@ import { cancelRuns } from './rules/backlog/cancel-runs.ts';
 import { markEarlierFailures } from './rules/failed-jobs.ts';
 import { applyEach } from './batches/apply.ts';
 import { submitsOf } from './batches/commands.ts';
-import { raiseShift } from './batches/numbers.ts';
+import { raiseShift } from './state/lineage/run-numbers.ts';
 
 export type { Applied } from './spec/reply.ts';
 export type { CellState } from './state/state.ts';

@@ -22,7 +22,7 @@ import { isRunFinal, type CellState, type RunRecord, type Writable } from './sta
 import { rankDuplicatesAgain } from './rules/requests/duplicates.ts';
 import { doubtedCells, noteSeen } from './state/backlog/seen.ts';
 import { markEarlierFailures } from './rules/failed-jobs.ts';
-import { lastNumber, lastNumberAt } from './batches/numbers.ts';
+import { lastNumber, lastNumberAt } from './state/lineage/run-numbers.ts';
 
 export interface Succession {
   readonly cellId: CellId;

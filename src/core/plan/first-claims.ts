@@ -9,7 +9,7 @@ import { setStarter } from '../cell/state/users/user.ts';
 import type { ClaimItem, Command } from '../cell/spec/types.ts';
 import { type LogIndex, type RunNumber } from '../lib/ids.ts';
 import type { Holding, Unapplied } from './unapplied.ts';
-import { numberOfEntry } from '../cell/batches/numbers.ts';
+import { numberOfEntry } from '../cell/state/lineage/run-numbers.ts';
 
 /**
  * A run with more modules than this gets no claims until its Submit is applied. Claiming early

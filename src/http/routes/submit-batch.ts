@@ -19,7 +19,7 @@ import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { isSkeinError } from '../../errors.ts';
 import { assert } from '../../core/lib/assert.ts';
 import type { RuntimeNodeApi } from '../../runtime/node-api.ts';
-import { isTemplate } from '../../core/cell/batches/templates.ts';
+import { isTemplate } from '../../core/cell/spec/templates.ts';
 
 const example = {
   spec: {

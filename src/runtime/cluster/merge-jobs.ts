@@ -8,7 +8,7 @@ import { type LogIndex, type RunNumber } from '../../core/lib/ids.ts';
 import { encodeSnapshotValue } from '../../protocol/snapshot-value-codec.ts';
 import { wait, type Flow } from '../flow.ts';
 import type { Replica } from '../member/replica.ts';
-import { lastNumberAt } from '../../core/cell/batches/numbers.ts';
+import { lastNumberAt } from '../../core/cell/state/lineage/run-numbers.ts';
 
 /** The limits on the number and total size of jobs in transit. */
 const IN_FLIGHT_MAX = 128;

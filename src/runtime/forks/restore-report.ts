@@ -14,7 +14,7 @@ import type { NodeContext } from '../context.ts';
 import { CONDITION_TEXT_LENGTH_MAX } from '../limits.ts';
 import { BranchEffects, type BranchFences } from './repeated-effects.ts';
 import { RestoreCondition } from './restore-condition.ts';
-import { lastNumberIn } from '../../core/cell/batches/numbers.ts';
+import { lastNumberIn } from '../../core/cell/state/lineage/run-numbers.ts';
 
 /** A condition names at most this many changed IDs, and as many effects. The log has them all. */
 const ITEMS_SHOWN_MAX = 3;

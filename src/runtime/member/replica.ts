@@ -63,7 +63,7 @@ import { inTurns } from '../turns.ts';
 import { hasDeadlines } from '../../core/cell/backlog/job-run.ts';
 import type { Encoding } from './backlog-image.ts';
 import { isBatch, withShift } from '../../core/cell/batches/commands.ts';
-import { shiftOf } from '../../core/cell/batches/numbers.ts';
+import { shiftOf } from '../../core/cell/state/lineage/run-numbers.ts';
 
 export interface ReplicaHooks {
   send(to: MemberId, message: RaftMessage): void;

@@ -15,7 +15,7 @@ import { SnapshotImage } from '../member/snapshot-image.ts';
 import type { LogStore } from '../storage/log-store.ts';
 import type { Recovered } from '../storage/recover.ts';
 import { inTurns } from '../turns.ts';
-import { lastNumberAt } from '../../core/cell/batches/numbers.ts';
+import { lastNumberAt } from '../../core/cell/state/lineage/run-numbers.ts';
 
 /**
  * Writes the new cell's log as a snapshot. The takeover is durable once the log has been reset to

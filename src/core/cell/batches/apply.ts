@@ -3,7 +3,7 @@ import { mutant } from '../../lib/mutants.ts';
 import type { Applied, JobReply } from '../spec/reply.ts';
 import type { CellEvent, Command } from '../spec/types.ts';
 import type { CellState } from '../state/state.ts';
-import { raiseShift, shiftOf } from './numbers.ts';
+import { raiseShift, shiftOf } from '../state/lineage/run-numbers.ts';
 
 /** A job uses its number even if it is refused, so that the leader knows the shift in advance. */
 export function applyEach<Job extends Command>(

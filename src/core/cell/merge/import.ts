@@ -85,7 +85,7 @@ import {
   takeOlderFlags,
   takeOlderKeys,
 } from '../../../upgrade/state/merge/older-source.ts';
-import { lastNumber } from '../batches/numbers.ts';
+import { lastNumber } from '../state/lineage/run-numbers.ts';
 import { readRates } from '../state/scheduling/rates.ts';
 
 type ImportCommand = CommandOf<'adopt'>;

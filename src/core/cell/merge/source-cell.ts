@@ -8,7 +8,7 @@ import type { Imports } from '../state/lineage/lineage-state.ts';
 import { namesOf } from '../state/lineage/lineage.ts';
 import { isRunFinal, type CellState } from '../state/state.ts';
 import type { MergeHeader } from './chunks.ts';
-import { lastNumber } from '../batches/numbers.ts';
+import { lastNumber } from '../state/lineage/run-numbers.ts';
 
 /** @param staleSession A session here that a node of the source opened before the split. */
 export function trackSource(

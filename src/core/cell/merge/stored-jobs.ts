@@ -42,7 +42,7 @@ import {
 import { allSeen, doubtedCells } from '../state/backlog/seen.ts';
 import type { KeptKey } from '../state/backlog/kept-keys.ts';
 import { dropJob } from '../rules/backlog/drop.ts';
-import { lastNumber } from '../batches/numbers.ts';
+import { lastNumber } from '../state/lineage/run-numbers.ts';
 
 /** The origins in one chunk of `remainingChunks`. */
 const ORIGINS_PER_CHUNK = 16_384;

@@ -65,7 +65,7 @@ import { replaceDelayed } from './requests/debounce.ts';
 import { joinUnfinishedJob } from './requests/unique.ts';
 import { unlessRepaired, withRepairs } from '../state/requests/repairs.ts';
 import { withKeysOfResume } from './rerun/continued-keys.ts';
-import { lastNumber, numberOfEntry } from '../batches/numbers.ts';
+import { lastNumber, numberOfEntry } from '../state/lineage/run-numbers.ts';
 
 /** A new run that is not part of the state yet, or the reason why it is refused. */
 export type PreparedRun = RunRecord | SpecProblem;

@@ -10,7 +10,7 @@ import type { ModuleSpec, Outcome } from '../spec/types.ts';
 import { withLists } from '../state/conditions.ts';
 import { valueBytes } from '../../lib/values/output-values.ts';
 import { withFailureMark } from './failed-jobs.ts';
-import { perTemplate } from '../batches/templates.ts';
+import { perTemplate } from '../spec/templates.ts';
 
 const summaries = perTemplate<readonly ModuleSpec[]>();
 

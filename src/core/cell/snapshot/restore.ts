@@ -83,7 +83,7 @@ import { opaqueLength } from '../../lib/values/output-values.ts';
 import { VALUE_LENGTH_PER_STEP } from '../../lib/values/opaque-json.ts';
 import { indexLiveRun } from '../state/scheduling/live-runs.ts';
 import { BacklogReader, isBacklogSection } from '../backlog/sections.ts';
-import { lastNumber } from '../batches/numbers.ts';
+import { lastNumber } from '../state/lineage/run-numbers.ts';
 import { readRates } from '../state/scheduling/rates.ts';
 
 /** Reading or deriving one run, and one module of it, costs this many `Slice` steps. */

@@ -18,7 +18,7 @@ import { modulePhases } from '../spec/events.ts';
 import type { EarlierExecution, ModuleSpec, RunSpec } from '../spec/types.ts';
 import { userOf } from './users/user.ts';
 import { newWavesInSlices } from './waves.ts';
-import { perTemplate } from '../batches/templates.ts';
+import { perTemplate } from '../spec/templates.ts';
 
 /** Building the record of one module costs this many `Slice` steps. */
 const MODULE_STEPS = 60;

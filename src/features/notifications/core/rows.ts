@@ -5,7 +5,7 @@
 import type { CellState } from '../../../core/cell/state/state.ts';
 import { createRow, deleteRows, type Row } from '../../../core/cell/tables/table.ts';
 import { decodeValue, encodeValue, type ValueOf } from '../../../core/cell/tables/values.ts';
-import { lastNumber } from '../../../core/cell/batches/numbers.ts';
+import { lastNumber } from '../../../core/cell/state/lineage/run-numbers.ts';
 
 type Written = 'outbox' | 'streaks' | 'burstSummaries' | 'undelivered';
 

@@ -89,7 +89,7 @@ import { countBesideKept, keepDelivery, keepsDeliveries } from './kept-deliverie
 import { failDelivery } from './problem-runs.ts';
 import { supports } from '../../../core/cell/spec/level.ts';
 import { rememberJob, startedJob } from '../../../core/cell/state/requests/started-jobs.ts';
-import { lastNumber } from '../../../core/cell/batches/numbers.ts';
+import { lastNumber } from '../../../core/cell/state/lineage/run-numbers.ts';
 import { applyEach } from '../../../core/cell/batches/apply.ts';
 import { firesOf } from '../../../core/cell/batches/commands.ts';
 import { Lane } from '../../../core/cell/state/backlog/lane.ts';

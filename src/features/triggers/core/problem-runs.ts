@@ -16,7 +16,7 @@ import { type CellId } from '../../../core/lib/ids.ts';
 import type { Occasion } from '../../../records/automation/trigger.ts';
 import { ownRunOf } from './jobs.ts';
 import { standInRun, UNPREPARED_PREFIX } from './occasions/stand-ins.ts';
-import { lastNumber } from '../../../core/cell/batches/numbers.ts';
+import { lastNumber } from '../../../core/cell/state/lineage/run-numbers.ts';
 
 /**
  * Makes the failed run of a delivery whose sender may have been told that it is pending. It has an

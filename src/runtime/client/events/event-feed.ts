@@ -24,7 +24,7 @@ import {
 } from './run-event.ts';
 import { runOrJob } from '../../../core/cell/job-views/view.ts';
 import { eventsOfStoredJobs, withStoredJobs } from './job-events.ts';
-import { entryOfNumber, firstNumberAt } from '../../../core/cell/batches/numbers.ts';
+import { entryOfNumber, firstNumberAt } from '../../../core/cell/state/lineage/run-numbers.ts';
 
 /** The number of events retained for watchers that subscribe late or reconnect. */
 const EVENTS_MAX = 50_000;

@@ -7,7 +7,7 @@ import { findTombstone } from '../../../core/cell/state/lineage/tombstones.ts';
 import type { CellId, RunId, RunNumber } from '../../../core/lib/ids.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
 import { SkeinError } from '../../../errors.ts';
-import { lastNumber } from '../../../core/cell/batches/numbers.ts';
+import { lastNumber } from '../../../core/cell/state/lineage/run-numbers.ts';
 
 /** A run, and the place where a client last saw it. */
 export type SeenRun = readonly [runId: RunId, requestKey: string, cell: string, number: RunNumber];

@@ -51,7 +51,7 @@ import {
 } from '../../pins/predicted-packages.ts';
 import { reportedNote } from '../../../core/cell/state/names/titled-note.ts';
 import { awaitedRows } from '../../../core/cell/state/lists/row-waits.ts';
-import { lastNumber } from '../../../core/cell/batches/numbers.ts';
+import { lastNumber } from '../../../core/cell/state/lineage/run-numbers.ts';
 
 /** Looking up one module costs this many `Slice` steps. */
 const MODULE_STEPS = 200;

@@ -16,7 +16,7 @@ import type { RunListOptions } from '../../api.ts';
 import { isDue, matchingJobs, type ListTime } from './listed-jobs.ts';
 import { filterOf, recordReader } from './run-list.ts';
 import { supports } from '../../../core/cell/spec/level.ts';
-import { lastNumber } from '../../../core/cell/batches/numbers.ts';
+import { lastNumber } from '../../../core/cell/state/lineage/run-numbers.ts';
 
 /** Deriving the ID of a run costs this many `Slice` steps. */
 const ID_STEPS = 10;

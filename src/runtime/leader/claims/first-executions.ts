@@ -7,7 +7,7 @@ import { specOf } from '../../../core/cell/state/accessors.ts';
 import type { CellState, ModuleRecord } from '../../../core/cell/state/state.ts';
 import type { NodeId, RunNumber } from '../../../core/lib/ids.ts';
 import type { NodeContext } from '../../context.ts';
-import { lastNumber } from '../../../core/cell/batches/numbers.ts';
+import { lastNumber } from '../../../core/cell/state/lineage/run-numbers.ts';
 
 /** The last message from a node. Only the wall clock advances while this host is suspended. */
 interface Contact {

@@ -10,7 +10,7 @@ import {
   lastNumberAt,
   raiseShift,
   SHIFT_MARKS_MAX,
-} from '../../../../src/core/cell/batches/numbers.ts';
+} from '../../../../src/core/cell/state/lineage/run-numbers.ts';
 import { skip } from '../../../../src/core/cell/cell.ts';
 import { findRunOrJob } from '../../../../src/core/cell/job-views/view.ts';
 import { auditEntries } from '../../../../src/core/cell/state/audit.ts';

@@ -24,7 +24,7 @@ import type { Backlog } from '../../state/backlog/backlog.ts';
 import { Lane, type JobExtras, type Template } from '../../state/backlog/lane.ts';
 import { newJob } from '../../backlog/sections.ts';
 import { fitOf } from '../../spec/record-check.ts';
-import { lastNumber } from '../../batches/numbers.ts';
+import { lastNumber } from '../../state/lineage/run-numbers.ts';
 import { runIdOf } from '../../spec/run-id.ts';
 import type { CellId, RunId } from '../../../lib/ids.ts';
 import { runOfJob } from '../../backlog/job-run.ts';

@@ -55,7 +55,7 @@ import { changed } from '../../../../records/level.ts';
 import { independentNeeds } from '../../spec/lists/independent-rows.ts';
 import { repairedProblem, unlessRepaired, withRepairs } from '../../state/requests/repairs.ts';
 import { withContinuedKeys, withOwnKeys } from './continued-keys.ts';
-import { numberOfEntry } from '../../batches/numbers.ts';
+import { numberOfEntry } from '../../state/lineage/run-numbers.ts';
 import type { Wait } from '../../../../records/automation/wait.ts';
 import { isDelay, waitOf, waitsOf } from '../../waits/status.ts';
 

@@ -3,7 +3,7 @@ import { trimOldest } from '../../../lib/collections/trim-oldest.ts';
 import { type CellId, type RunNumber } from '../../../lib/ids.ts';
 import type { Origin } from '../lineage/lineage-state.ts';
 import type { CellState } from '../state.ts';
-import { lastNumber } from '../../batches/numbers.ts';
+import { lastNumber } from '../lineage/run-numbers.ts';
 
 /** The number of cells that are remembered. Each takeover and each merge adds one. */
 const CELLS_SEEN_MAX = 1000;

@@ -12,7 +12,7 @@ import type { Config, Entry } from '../../../raft/types.ts';
 import type { CellState } from '../state.ts';
 import type { Origin, DivergedCell, FormerCell, Imports } from './lineage-state.ts';
 import { encodeTermHistory, forgetAfter, readTermHistory, recordEntry } from './term-history.ts';
-import { lastNumberIn } from '../../batches/numbers.ts';
+import { lastNumberIn } from './run-numbers.ts';
 import { TrailingFields } from '../../../../records/trailing-fields.ts';
 
 /** The lowest number in a triggered run's origin. It is the first whose short ID has eight digits. */

@@ -1,6 +1,6 @@
 /** Remembers what follows from the modules of a task alone, because all its jobs share them. */
-import { isTaskModule } from '../spec/task-modules.ts';
-import type { ModuleSpec } from '../spec/types.ts';
+import { isTaskModule } from './task-modules.ts';
+import type { ModuleSpec } from './types.ts';
 
 type Modules = readonly ModuleSpec[];
 

@@ -1,7 +1,7 @@
-/** Converts between log indexes and run numbers. See DESIGN.md. */
-import type { CellId, LogIndex, RunNumber } from '../../lib/ids.ts';
-import type { CellState } from '../state/state.ts';
-import type { ShiftMark } from '../state/lineage/lineage-state.ts';
+/** Converts between log indexes and run numbers. See ../../batches/DESIGN.md. */
+import type { CellId, LogIndex, RunNumber } from '../../../lib/ids.ts';
+import type { CellState } from '../state.ts';
+import type { ShiftMark } from './lineage-state.ts';
 
 /** Beyond this number of marks, every second one of the older half is dropped. */
 export const SHIFT_MARKS_MAX = 512;
