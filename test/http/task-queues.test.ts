@@ -8,7 +8,7 @@ import { createNodeApi } from '../../src/runtime/node-api.ts';
 import { within } from '../runtime/within.ts';
 import { testServer } from './support.ts';
 
-test('jobs are counted, paused, and repaired only once', async () => {
+function stage() {
   const cluster = steadyCluster({ seed: 'task-queues', nodes: 1 });
   const api = createNodeApi(cluster.nodes[0]!.runtime!);
   const { request } = testServer({ api });
@@ -18,6 +18,11 @@ test('jobs are counted, paused, and repaired only once', async () => {
     const { statusCode, body } = await pending;
     return `${statusCode} ${body}`;
   };
+  return { cluster, api, send };
+}
+
+test('jobs are counted, paused, and repaired only once', async () => {
+  const { cluster, api, send } = stage();
   const { runId } = await within(cluster, api.submit(jobSpec({ delay: '1d' })));
   assert.match(await send('GET', 'queue/tasks'), /^200 .*"name":"job".*"delayed":1/);
   assert.match(await send('POST', 'queue/tasks/job:pause'), /^200 .*"changed":true/);
@@ -32,4 +37,21 @@ test('jobs are counted, paused, and repaired only once', async () => {
   cluster.run(30_000);
   assert.match(await rerun({ failedOnly: true }), repeated('has succeeded'));
   assert.equal((await send('GET', 'runs')).match(/"shortId"/g)!.length, 2);
+});
+
+test('acting on many runs needs a count, reports each refusal, and can be repeated', async () => {
+  const { cluster, api, send } = stage();
+  const { runId } = await within(cluster, api.submit(jobSpec({ delay: '1d' })));
+  const filter = { state: 'delayed' };
+  assert.match(await send('POST', 'runs:cancel', {}), /^400 .*must have `runs`/);
+  assert.match(await send('POST', 'runs:cancel', { filter }), /^400 .*requires `asOf`/);
+  assert.match(await send('POST', 'runs:cancel', { filter, asOf: 'now' }), /^400 .*must be the/);
+  const named = await send('POST', 'runs:cancel', { runs: ['zzzz', runId] });
+  assert.match(named, /^200 {"done":1,"skipped":0,"refused":1,.*"zzzz","code":"RUN_NOT_FOUND"/);
+  const [, asOf] = /"asOf":"(.+?)"/.exec(await send('GET', 'runs?state=cancelled'))!;
+  const body = { filter: { state: 'cancelled' }, asOf, failedOnly: true };
+  assert.match(await send('POST', 'runs:rerun', body), /^200 {"done":1,"skipped":0/);
+  assert.match(await send('POST', 'runs:rerun', body), /^200 {"done":0,"skipped":1/);
+  cluster.run(1000);
+  assert.match(await send('GET', 'runs'), /"states":{"delayed":1,"rerun":1}/);
 });

@@ -18,6 +18,7 @@ const groupSchema = z.strictObject({
         runId: z.string(),
         shortId: z.string(),
         phase: runPhase,
+        state: runSummarySchema.shape.state,
         submittedAt: time,
         startedAt: time,
         finishedAt: time,

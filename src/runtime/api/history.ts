@@ -49,6 +49,8 @@ export interface HistoryPlace {
 export interface HistoryRun extends StoredSummary, HistoryPlace {
   /** Whether the cluster still retains the run itself. */
   readonly hasDetails: boolean;
+  /** The state of a retained run, if it differs from its phase. */
+  readonly state?: NonNullable<RunSummary['state']>;
   /** The command of a retained `skein exec` run. Summaries store none, as it may hold a secret. */
   readonly command?: string;
 }

@@ -209,7 +209,7 @@ export interface RunGroup {
   /** The most recent runs, newest first. */
   readonly runs: readonly Pick<
     RunSummary,
-    'runId' | 'shortId' | 'phase' | 'submittedAt' | 'startedAt' | 'finishedAt'
+    'runId' | 'shortId' | 'phase' | 'state' | 'submittedAt' | 'startedAt' | 'finishedAt'
   >[];
 }
 

@@ -78,7 +78,8 @@ export function ModuleGrid({ runs: newestFirst }: { runs: readonly HistoryRunJso
 
 function RunHead(props: { run: HistoryRunJson; age: number; isEdge: boolean; longestMs: number }) {
   const { run, age, isEdge, longestMs } = props;
-  const state = stateOfRun(run);
+  // A failure stays visible here, even if it has been repaired.
+  const state = stateOfRun(run.finishedAt === null ? run : { phase: run.phase });
   const [, tone, word] = statuses[state];
   const ms = elapsedMs(run, nodeNow());
   const height = Math.max(BAR_HEIGHT_MIN, (BAR_HEIGHT * ms) / longestMs);

@@ -63,7 +63,8 @@ function Bars({ name, runs }: { name: string; runs: RunGroupJson['runs'] }) {
   return (
     <ol class="past-runs" aria-label={`Recent runs of ${name}`} onKeyDown={moveFocus}>
       {runs.map((run, index) => {
-        const state = stateOfRun(run);
+        // A failure stays visible here, even if it has been repaired.
+        const state = stateOfRun(run.finishedAt === null ? run : { phase: run.phase });
         const [, tone, word] = statuses[state];
         const ms = elapsedMs(run, now.value);
         const height = Math.max(HEIGHT_MIN, (HEIGHT * ms) / longest);

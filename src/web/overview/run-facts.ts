@@ -8,15 +8,17 @@ import { withLocalTimes } from '../ui/format.ts';
 
 export type RunTimes = Pick<RunSummaryJson, 'submittedAt' | 'startedAt' | 'finishedAt'>;
 
+type TimedRun = RunTimes & Pick<RunSummaryJson, 'state'>;
+
 /** Returns a run's duration from the start of its first module, which leaves out the queue. */
-export function elapsedMs({ startedAt, finishedAt }: RunTimes, now: number): number {
-  if (startedAt === null) return 0;
+export function elapsedMs({ startedAt, finishedAt, state }: TimedRun, now: number): number {
+  if (startedAt === null || state === 'delayed' || state === 'ready') return 0;
   const start = Date.parse(startedAt);
   if (finishedAt !== null) return Math.max(0, Date.parse(finishedAt) - start);
   return Math.max(0, Math.floor((now - start) / 1000) * 1000);
 }
 
-export function durationText(run: RunTimes & Pick<RunSummaryJson, 'state'>, now: number): string {
+export function durationText(run: TimedRun, now: number): string {
   const isWaiting = run.state === 'delayed' || run.state === 'ready';
   return run.startedAt === null || isWaiting ? '–' : shortDuration(elapsedMs(run, now));
 }

@@ -5,11 +5,14 @@ import { now } from '../api/cluster.ts';
 import { reloadAll, useQuery } from '../api/use-query.ts';
 import { hasScope, viewer } from '../api/viewer.ts';
 import { write } from '../api/writes.tsx';
+import { nameList } from '../nodes/node-status.ts';
 import { Button } from '../ui/button.tsx';
 import { ago } from '../ui/format.ts';
 import { Banner } from '../ui/layout.tsx';
 
 const POLL_MS = 3000;
+/** More pauses share one banner. */
+const BANNERS_MAX = 2;
 
 export interface TaskPause {
   readonly task: TaskCountsJson;
@@ -82,7 +85,24 @@ export function ResumeButton({ pause: { task, kind } }: { pause: TaskPause }) {
 /** @param pipeline The name of the runs on the page. If it is '', all tasks are shown. */
 export function PauseBanners({ pipeline }: { pipeline: string }) {
   const tasks = useTasks()?.tasks.filter((task) => pipeline === '' || task.pipeline === pipeline);
-  return usePauses(tasks).map((pause) => (
+  const pauses = usePauses(tasks);
+  if (pauses.length > BANNERS_MAX) {
+    const names = [...new Set(pauses.map(({ task }) => task.name))];
+    return (
+      <Banner
+        state="paused"
+        title="Several tasks are paused"
+        actions={
+          <Button class="small" to="/queue">
+            View queue
+          </Button>
+        }
+      >
+        The jobs or schedules of {nameList(names)} are paused.
+      </Banner>
+    );
+  }
+  return pauses.map((pause) => (
     <Banner
       key={pause.title}
       state="paused"

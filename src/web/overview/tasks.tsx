@@ -48,38 +48,42 @@ function Task({ task, pauses }: { task: TaskCountsJson; pauses: readonly TaskPau
   const runs = `/runs?name=${encodeURIComponent(pipeline)}`;
   const operation = paused ? 'queue/tasks/{task}:resume' : 'queue/tasks/{task}:pause';
   return (
-    <tr>
-      <td>
-        <Link class="link" to={runs}>
-          {name}
-        </Link>
-        {pauses.map(({ kind, text }) => (
-          <div key={kind} class="muted small">
-            <b>{capitalized(kind)} paused.</b> {text}
-          </div>
-        ))}
-      </td>
-      {(['executing', 'ready', 'delayed', 'failed'] as const).map((state) => (
-        <td key={state} class="num">
-          {task[state] === 0 ? (
-            0
-          ) : (
-            <Link class="link" to={`${runs}&phase=${state}`}>
-              {grouped(task[state])}
-            </Link>
-          )}
+    <>
+      <tr>
+        <td>
+          <Link class="link" to={runs}>
+            {name}
+          </Link>
         </td>
+        {(['executing', 'ready', 'delayed', 'failed'] as const).map((state) => (
+          <td key={state} class="num">
+            {task[state] === 0 ? (
+              0
+            ) : (
+              <Link class="link" to={`${runs}&phase=${state}`}>
+                {grouped(task[state])}
+              </Link>
+            )}
+          </td>
+        ))}
+        <td class="num">
+          <Button
+            class="small square"
+            icon={paused ? 'play' : 'pause'}
+            label={`${paused ? 'Resume' : 'Pause'} the jobs of ${name}`}
+            role="admin"
+            done={`${paused ? 'Resumed' : 'Paused'} the jobs of ${name}.`}
+            onClick={() => write(operation, { task: name }).then(reloadAll)}
+          />
+        </td>
+      </tr>
+      {pauses.map(({ kind, text }) => (
+        <tr key={kind} class="task-pause">
+          <td colSpan={6} class="muted small">
+            <b>{capitalized(kind)} paused.</b> {text}
+          </td>
+        </tr>
       ))}
-      <td class="num">
-        <Button
-          class="small square"
-          icon={paused ? 'play' : 'pause'}
-          label={`${paused ? 'Resume' : 'Pause'} the jobs of ${name}`}
-          role="admin"
-          done={`${paused ? 'Resumed' : 'Paused'} the jobs of ${name}.`}
-          onClick={() => write(operation, { task: name }).then(reloadAll)}
-        />
-      </td>
-    </tr>
+    </>
   );
 }

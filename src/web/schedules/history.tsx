@@ -7,8 +7,10 @@ import type {
 } from '../../features/triggers/http/trigger-views.ts';
 import type { RunSummaryJson } from '../../http/views/runs.ts';
 import type { TriggerSettings } from '../../records/automation/trigger.ts';
+import { nodeNow } from '../api/api.ts';
 import { useQuery } from '../api/use-query.ts';
 import { causeOf } from '../overview/run-facts.ts';
+import { when } from '../ui/format.ts';
 import { statuses, type Status, type Tone } from '../ui/icon.tsx';
 import { stateOfRun } from '../ui/components.tsx';
 
@@ -87,7 +89,8 @@ export function outcomeOf(occasion: OccasionJson, run?: RunSummaryJson): Outcome
   const took =
     run.phase === 'succeeded' ? shortDuration(between(run.submittedAt, run.finishedAt)) : '';
   const late = lateMs > LATE_MS ? `started ${shortDuration(lateMs)} late` : '';
-  const detail = [took || causeOf(run), late].filter((part) => part !== '').join(', ');
+  const due = run.dueAt ? `until ${when(run.dueAt, nodeNow())}` : '';
+  const detail = [took || due || causeOf(run), late].filter((part) => part !== '').join(', ');
   return { occasion, state, tone, word, detail };
 }
 

@@ -56,6 +56,7 @@ export const historyRunSchema = z
     name: true,
     command: true,
     phase: true,
+    state: true,
     submittedAt: true,
     startedAt: true,
     finishedAt: true,

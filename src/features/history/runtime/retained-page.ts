@@ -7,12 +7,14 @@ import type {
   HistoryPage,
   HistoryPlace,
   HistoryQuery,
+  HistoryRun,
 } from '../../../runtime/api/history.ts';
 import { gitOf } from '../../../runtime/client/views/views.ts';
 import { cellOf, conditionsOf } from './columns.ts';
 import { byPlace } from './format.ts';
 import { pushOf, summaryHeadOf, summaryOf } from './summary.ts';
 import { commandField } from '../../../core/cell/state/names/exec-names.ts';
+import { stateOfRun } from '../../../runtime/client/views/run-state.ts';
 
 const TEXT_FIELDS = 'name pipeline trigger phase branch tag commit run find'.split(' ');
 
@@ -78,8 +80,14 @@ export function retainedPage(
     .map(({ run, keys }) => ({
       ...summaryOf(state, run),
       ...commandField(run.spec),
+      ...stateField(state, run),
       keys,
       hasDetails: true,
     }));
   return { runs, next: found.length > runs.length ? runs.at(-1)! : null, gaps: [] };
+}
+
+function stateField(state: CellState, run: RunRecord): Pick<HistoryRun, 'state'> {
+  const shown = stateOfRun(state, run, state.now);
+  return shown === run.phase ? {} : { state: shown };
 }

@@ -72,7 +72,7 @@ export function listOfRuns<R extends Listed>(
     if (phase !== undefined && run.phase !== phase) continue;
     if (status !== undefined && statusOfRun(run.phase) !== status) continue;
     count += 1;
-    if (byName) addTo(groups, name, run);
+    if (byName) addTo(groups, name, run, own);
     else if (!isReached) isReached = run.runId === after;
     else if (page.length < limit) page.push(run);
     else hasMore = true;
@@ -148,7 +148,7 @@ type Group = { -readonly [K in keyof RunGroup]: RunGroup[K] } & {
   readonly runs: RunGroup['runs'][number][];
 };
 
-function addTo(groups: Map<string, Group>, name: string, run: Listed): void {
+function addTo(groups: Map<string, Group>, name: string, run: Listed, state: RunState): void {
   const group = getOrCreate(groups, name, () => ({
     name,
     count: 0,
@@ -163,5 +163,13 @@ function addTo(groups: Map<string, Group>, name: string, run: Listed): void {
   if (phase === 'succeeded' || phase === 'failed' || phase === 'cancelled') group[phase] += 1;
   if (phase === 'succeeded') group.succeededMs += Math.max(0, finishedAt - submittedAt);
   if (group.runs.length < RUNS_OF_GROUP_MAX)
-    group.runs.push({ runId, shortId, phase, submittedAt, startedAt, finishedAt });
+    group.runs.push({
+      runId,
+      shortId,
+      phase,
+      ...(state !== phase && { state }),
+      submittedAt,
+      startedAt,
+      finishedAt,
+    });
 }
