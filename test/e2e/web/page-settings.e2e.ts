@@ -121,6 +121,7 @@ scenario(
       transfer.items.add(new File([${JSON.stringify(weigh)}], 'weigh.yaml'));
       return transfer;
     })()`);
+        page.once('dialog', (question) => void question.accept());
         await text.dispatchEvent('drop', { dataTransfer: dropped });
         await page.getByText(/^zip.*requires label rocket, which no online node has/).waitFor();
         await page.getByRole('textbox', { name: 'times' }).fill('2');
