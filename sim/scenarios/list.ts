@@ -102,6 +102,7 @@ import { rowsWithoutRuns } from './automation/rows-without-runs.ts';
 import { triggerInLastLog } from './automation/trigger-in-last-log.ts';
 import { cancelResent } from './merges/cancel-resent.ts';
 import { publishedApart } from './merged-runs/published-apart.ts';
+import { jobsFullRate } from './scheduling/jobs-full-rate.ts';
 import { jobsNextYear } from './scheduling/jobs-next-year.ts';
 import { jobsRate } from './scheduling/jobs-rate.ts';
 import { jobsUnique } from './scheduling/jobs-unique.ts';
@@ -371,6 +372,7 @@ export const scenarios: readonly Scenario[] = [
   jobsApart,
   jobsUnique,
   jobsRate,
+  jobsFullRate,
   jobsNextYear,
   jobsUpdatedApart,
   jobsUpdatedRetry,

@@ -75,6 +75,7 @@ const SLOW: ReadonlySet<string> = new Set([
   'jobs-wrong-clock-apart',
   'jobs-unique',
   'jobs-rate',
+  'jobs-full-rate',
   'jobs-next-year',
   'stored-jobs-failover',
   'batches-apart',
