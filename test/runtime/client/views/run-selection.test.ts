@@ -172,3 +172,15 @@ test('only a rerun with `keepsDueTime` keeps the time of a job that was not due'
     assert.equal(listed(cell).runs[0]!.dueAt, keepsDueTime ? dueAt : undefined);
   }
 });
+
+test('a rerun that keeps a due time of next year can be stored and rerun again', () => {
+  const cell = new BacklogCell();
+  let { run } = cell.start({ delayMs: 365 * 24 * HOUR_MS });
+  const { dueAt } = listed(cell).runs[0]!;
+  for (let count = 0; count < 2; count++) {
+    cell.apply({ type: 'cancel', run, reason: '' });
+    run = rerun(cell, run, true);
+    assert.equal(listed(cell).runs[0]!.dueAt, dueAt);
+    isWhole(cell);
+  }
+});

@@ -56,6 +56,7 @@ import { independentNeeds } from '../../spec/lists/independent-rows.ts';
 import { repairedProblem, unlessRepaired, withRepairs } from '../../state/requests/repairs.ts';
 import { withContinuedKeys, withOwnKeys } from './continued-keys.ts';
 import { numberOfEntry } from '../../state/lineage/run-numbers.ts';
+import { DURATION_MS_MAX } from '../../../../records/limits.ts';
 import type { Wait } from '../../../../records/automation/wait.ts';
 import { isDelay, waitOf, waitsOf } from '../../waits/status.ts';
 
@@ -249,7 +250,9 @@ function withDelay(module: ModuleSpec, delay: Delay = { durationMs: 0 }): Module
   const { wait } = module;
   if (wait?.isDelay !== true) return module;
   const { dueAt: _dueAt, ...rest } = wait;
-  return { ...module, durationMs: delay.durationMs, wait: { ...rest, ...delay } };
+  // A module's expected duration has a lower maximum than a delay.
+  const durationMs = Math.min(delay.durationMs, DURATION_MS_MAX);
+  return { ...module, durationMs, wait: { ...rest, ...delay } };
 }
 
 interface Earlier {
