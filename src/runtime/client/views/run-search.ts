@@ -67,7 +67,7 @@ export class RunSearch {
     return ({ occasion, extras, input = usual }) =>
       this.#keys.includes(occasion) ||
       (digest !== undefined && extras?.unique === digest) ||
-      this.#matchesInput(input);
+      (extras?.inputFile === undefined && this.#matchesInput(input));
   }
 
   /** A summary has no keys, and only the start of long values. */

@@ -13,7 +13,7 @@ import {
   type SelectedRuns,
 } from '../../../../src/runtime/client/views/run-selection.ts';
 import { queueCounts } from '../../../../src/runtime/client/views/task-counts.ts';
-import { BacklogCell } from '../../../core/cell/support/backlog-cell.ts';
+import { BacklogCell, taskRun } from '../../../core/cell/support/backlog-cell.ts';
 import { failed } from '../../../core/cell/support/cells.ts';
 import { isWhole } from '../../../core/cell/support/halves.ts';
 import { requestKeyFor } from '../../../../src/tasks/client/options.ts';
@@ -105,6 +105,14 @@ for (const [form, start] of [
     assert.deepEqual(counts(...matching, 'no ROUTE', 'status=503'), [1, 1, 1, 1, 1, 1, 1, 1]);
     assert.deepEqual(counts('status=50'), [0]);
   });
+
+test('does not find a stored job with a large input by the input of its trigger', () => {
+  const cell = new BacklogCell({ ...taskRun('mail'), params: { input: '{"user":"ada"}' } });
+  const { runId } = cell.start();
+  cell.start({ inputFile: { cid: `bafkrei${'a'.repeat(52)}`, size: 100_000 } });
+  const select = counted(cell, 'cancel', { state: 'ready', find: 'user=ada' });
+  assert.deepEqual(idleOf(select()), [runId]);
+});
 
 test('selects no job that was accepted, fell due or failed after the count', () => {
   const cell = new BacklogCell();
