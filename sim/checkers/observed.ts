@@ -11,7 +11,7 @@ import {
 } from '../../src/core/cell/state/state.ts';
 import type { RunId } from '../../src/core/lib/ids.ts';
 import type { Applied } from './checker.ts';
-import { commandsIn } from '../../src/core/cell/batches/commands.ts';
+import type { Command } from '../../src/core/cell/spec/types.ts';
 
 /** Whether a run has neither ended nor begun to clean up after a cancel. */
 export function continues(run: RunRecord): boolean {
@@ -46,5 +46,19 @@ export function newClaims(state: CellState, { command, events }: Applied): Modul
 /** Returns the command of an entry with its reply, or those of each job if it is a batch. */
 export function requestsOf({ command, reply }: Applied): Pick<Applied, 'command' | 'reply'>[] {
   if (command === undefined || reply?.type !== 'jobs') return [{ command, reply }];
-  return commandsIn(command).map((job, at) => ({ command: job, reply: reply.replies[at] }));
+  return jobsOf(command).map((job, at) => ({ command: job, reply: reply.replies[at] }));
+}
+
+/** Spells out the jobs of a batch. Of a submitted one, checkers need only the key and the input. */
+function jobsOf(batch: Command): Command[] {
+  if (batch.type === 'fireJobs') {
+    const { jobs, ...head } = batch;
+    return jobs.map((job) => ({ ...head, ...job, type: 'fire', kind: 'manual', spec: '' }));
+  }
+  if (batch.type !== 'submitJobs') return [batch];
+  const { jobs, spec, ...head } = batch;
+  return jobs.map(({ requestKey, job: { input } }) => {
+    const params = input === undefined ? spec.params : { ...spec.params, input };
+    return { ...head, type: 'submit', requestKey, spec: { ...spec, params } };
+  });
 }

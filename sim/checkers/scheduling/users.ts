@@ -11,7 +11,7 @@
 import { isRunFinal, type CellState, type RunRecord } from '../../../src/core/cell/state/state.ts';
 import type { Actor } from '../../../src/records/access.ts';
 import type { Applied, Checker, Report } from '../checker.ts';
-import { commandsIn } from '../../../src/core/cell/batches/commands.ts';
+import { requestsOf } from '../observed.ts';
 
 /** A plan may be this much older than its entry, and cannot know what has changed since. */
 const PLAN_AGE_MS = 1000;
@@ -27,11 +27,12 @@ export class UserChecker implements Checker {
     this.#report = report;
   }
 
-  applied({ node, command, reply, first }: Applied): void {
+  applied(applied: Applied): void {
+    const { node, command, reply, first } = applied;
     const state = node.replica?.state;
     if (!first || state === undefined) return;
-    for (const one of command ? commandsIn(command) : [])
-      if (one.type === 'submit' && one.by) this.#actors.set(one.requestKey, one.by);
+    for (const { command: one } of requestsOf(applied))
+      if (one?.type === 'submit' && one.by) this.#actors.set(one.requestKey, one.by);
     if (command?.type === 'release' || command?.type === 'sessionExpire')
       this.#releasedAt = state.now;
     if (command?.type !== 'claimBatch' || reply?.type !== 'claims') return;

@@ -8,7 +8,6 @@ import { JobClient, taskRun } from '../../workload/job-client.ts';
 import type { Scenario } from '../scenario.ts';
 import type { Scene } from '../scene.ts';
 import { demandUninterrupted, fillWithEffects } from './script.ts';
-import { commandsIn } from '../../../src/core/cell/batches/commands.ts';
 
 const JOBS_PER_NODE = 300;
 /** The cluster can then store about 25 jobs a second, so some must wait until they are refused. */
@@ -90,8 +89,7 @@ function countJobEntries(scene: Scene, member: SimNode): () => number {
   let count = 0;
   scene.cluster.checkers.watch({
     applied: ({ node, command }) => {
-      if (node.id !== member.id || command === undefined) return;
-      count += commandsIn(command).filter(({ type }) => type === 'fire').length;
+      if (node.id === member.id && command?.type === 'fire') count++;
     },
   });
   return () => count;

@@ -56,7 +56,7 @@ export const list = defineCommand({
       choices: runStates,
     },
     '--find <text>':
-      'Search names, errors and inputs; also matches a key, a `unique` value, or a whole value as in user=7',
+      'Search names, errors and inputs up to 32 KiB; also matches a key, a `unique` value, or a whole value as in user=7',
     ...gitOptions,
     '--status <status>': {
       help: 'Filter by a group of phases: pending is queued, running includes paused, failed includes cancelled, and completed is the same as succeeded',

@@ -53,12 +53,6 @@ export function submittedJob(spec: RunSpec, { input, ...options }: JobSettings):
   return withJobSettings({ ...spec, params }, options);
 }
 
-/** Returns the commands of a batch, or else the command itself. */
-export function commandsIn(command: Command): readonly Command[] {
-  if (command.type === 'fireJobs') return firesOf(command);
-  return command.type === 'submitJobs' ? submitsOf(command) : [command];
-}
-
 const CREATING_RUNS: ReadonlySet<Command['type']> = new Set([
   'adopt',
   'backfillStep',

@@ -1012,7 +1012,7 @@ export const commands = {
   submitJobs: {
     since: 11,
     ...newWork,
-    recognisedBy: 'requestKey',
+    recognisedBy: 'ownId',
     fields: ({ spec }: CommandParts) => ({ now, spec, jobs: submittedJobs, by, agreedWall, shift }),
     // The specification is in the `bytes` of the enclosing message.
     request: { position: 32, fields: { jobs: submittedJobs, by } },

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import fc from 'fast-check';
-import { commandsIn, type Batch } from '../../../../src/core/cell/batches/commands.ts';
+import { firesOf, submitsOf, type Batch } from '../../../../src/core/cell/batches/commands.ts';
 import {
   entryOfNumber,
   firstNumberAt,
@@ -19,7 +19,7 @@ import { cellId } from '../../../../src/core/lib/ids.ts';
 import { progressOf } from '../../../../src/features/triggers/core/occasions/progress.ts';
 import { BacklogCell, taskRun } from '../support/backlog-cell.ts';
 import { isWhole } from '../support/halves.ts';
-import type { Reply } from '../../../../src/core/cell/spec/types.ts';
+import type { Command, Reply } from '../../../../src/core/cell/spec/types.ts';
 import type { JobSettings } from '../../../../src/records/automation/job-settings.ts';
 
 type Accepted = Extract<Reply, { type: 'run' }>;
@@ -45,6 +45,10 @@ interface Sketch {
   readonly key: string;
   readonly job?: JobSettings;
   readonly storeFrom?: number;
+}
+
+function commandsIn(batch: Batch): Command[] {
+  return batch.type === 'fireJobs' ? firesOf(batch) : submitsOf(batch);
 }
 
 function repliesTo(cell: BacklogCell, batch: Batch): Accepted[] {
@@ -118,6 +122,13 @@ test('a log that has lost a batch gives later runs the numbers that they had', (
   skip(damaged.state, ++damaged.index);
   const later = { ...commandsIn(fireJobs(whole, keys('b', 1)))[0]!, shift: 4 };
   assert.deepEqual(damaged.apply(later), whole.apply(later));
+});
+
+test('an absurd shift is ignored', () => {
+  const cell = new BacklogCell();
+  const replies = repliesTo(cell, { ...submitJobs(cell, keys('a', 2)), shift: 2 ** 52 });
+  assert.deepEqual([replies[0]!.run, replies[1]!.run], [cell.index, cell.index + 1]);
+  isWhole(cell);
 });
 
 test('a takeover renames the jobs of an uncommitted batch, and no others', () => {

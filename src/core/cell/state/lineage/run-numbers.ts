@@ -6,6 +6,9 @@ import type { ShiftMark } from './lineage-state.ts';
 /** Beyond this number of marks, every second one of the older half is dropped. */
 export const SHIFT_MARKS_MAX = 512;
 
+/** No log can lose more jobs than this, so a command that leaps further states no valid shift. */
+const SHIFT_LEAP_MAX = 2 ** 26;
+
 type Numbered = Pick<CellState, 'appliedIndex' | 'lineage'>;
 
 export function shiftOf({ lineage }: Pick<CellState, 'lineage'>): number {
@@ -23,12 +26,17 @@ export function numberOfEntry(
   index: LogIndex,
   { shift = 0 }: { readonly shift?: number | undefined },
 ): RunNumber {
-  return index + Math.max(shift, shiftOf(state));
+  return index + (isRaise(state, shift) ? shift : shiftOf(state));
+}
+
+function isRaise(state: Numbered, shift: number): boolean {
+  const leap = shift - shiftOf(state);
+  return leap > 0 && leap <= SHIFT_LEAP_MAX;
 }
 
 /** Raises the shift for the entry that is being applied. A lower value changes nothing. */
 export function raiseShift(state: CellState, shift: number): void {
-  if (shift <= shiftOf(state)) return;
+  if (!isRaise(state, shift)) return;
   const { shifts } = state.lineage;
   if (shifts.at(-1)?.index === state.appliedIndex) shifts.pop();
   if (shifts.push({ index: state.appliedIndex, shift }) <= SHIFT_MARKS_MAX) return;
