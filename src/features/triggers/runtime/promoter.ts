@@ -24,8 +24,13 @@ import { triggerRow } from '../../../core/cell/occasions/rows.ts';
 import { ownRunOf } from '../core/jobs.ts';
 import type { ChainRound } from '../../../core/cell/backlog/chain-round.ts';
 
-/** A promotion of this many jobs takes a few ms to apply. */
-const JOBS_PER_ENTRY = 128;
+/**
+ * An entry is applied in one turn, which on a slow CPU could cause an election. Promotions therefore
+ * begin small, and double while they add less than ADDED_MS to the quickest commit.
+ */
+const JOBS_PER_ENTRY_MIN = 16;
+const JOBS_PER_ENTRY_MAX = 128;
+const ADDED_MS = 200;
 /** A count of the windows decides about new jobs for this long. */
 const RECOUNT_MS = 100;
 /** While due jobs wait, they are also counted this often without any event, for their deadlines. */
@@ -53,6 +58,8 @@ export class Promoter implements Duty {
   #wakeAt = Infinity;
   #hasDueJobs = false;
   #isProposing = false;
+  #jobsPerEntry = JOBS_PER_ENTRY_MIN;
+  #quickestMs = Infinity;
 
   constructor(leadership: Leadership) {
     this.#leadership = leadership;
@@ -80,13 +87,15 @@ export class Promoter implements Duty {
     this.#count(now, times);
     this.#hasChanged = false;
     this.#wakeAt = nextPromotionAt(state, times.wall);
-    const jobs = chooseJobs(state, this.#windows, times, JOBS_PER_ENTRY, this.#rounds);
+    const jobs = chooseJobs(state, this.#windows, times, this.#jobsPerEntry, this.#rounds);
     if (jobs.length === 0) return;
     this.#isProposing = true;
     this.#leadership.propose({ type: 'promote', jobs }, () => {
       this.#isProposing = false;
       this.#hasChanged = true;
-      if (jobs.length === JOBS_PER_ENTRY) this.#tickSoon();
+      if (jobs.length < this.#jobsPerEntry) return;
+      this.#resize(this.#leadership.context.now() - now);
+      this.#tickSoon();
     });
   }
 
@@ -114,6 +123,12 @@ export class Promoter implements Duty {
     const state = this.#leadership.state();
     const row = triggerRow(state, name, trigger);
     return row && ownRunOf(row);
+  }
+
+  #resize(commitMs: number): void {
+    this.#quickestMs = Math.min(this.#quickestMs, commitMs);
+    const wanted = this.#jobsPerEntry * (commitMs - this.#quickestMs < ADDED_MS ? 2 : 0.5);
+    this.#jobsPerEntry = Math.min(Math.max(wanted, JOBS_PER_ENTRY_MIN), JOBS_PER_ENTRY_MAX);
   }
 
   get #hasManyFinished(): boolean {
