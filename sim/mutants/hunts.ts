@@ -98,7 +98,7 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'queue-pause-ignored', invariants: ['S29'], drill: 'pausedQueue', seed: '1' },
   {
     mutant: 'promoted-job-stays',
-    invariants: ['S16', 'S261'],
+    invariants: ['S16', 'S18', 'S261'],
     drill: 'storedJobsFailover',
     seed: '1',
   },
@@ -109,7 +109,7 @@ export const hunts: readonly Hunt[] = [
     drill: 'storedJobsApart',
     seed: '1',
   },
-  { mutant: 'job-of-batch-lost', invariants: ['S260'], drill: 'batchesApart', seed: '1' },
+  { mutant: 'job-of-batch-lost', invariants: ['S21', 'S260'], drill: 'batchesApart', seed: '1' },
   { mutant: 'job-of-batch-repeated', invariants: ['S261'], drill: 'batchesApart', seed: '1' },
   { mutant: 'agreed-batch-renumbered', invariants: ['S261'], drill: 'batchesApart', seed: '1' },
   { mutant: 'gone-job-kept', invariants: ['S261'], drill: 'storedJobsApart', seed: '1' },

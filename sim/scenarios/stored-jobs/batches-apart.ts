@@ -8,7 +8,7 @@ export const batchesApart: Scenario = {
   description: 'each job of a batch keeps its ID and runs once, through a takeover and a merge',
   proof: {
     mutants: ['job-of-batch-lost', 'job-of-batch-repeated', 'agreed-batch-renumbered'],
-    invariants: ['S260', 'S261'],
+    invariants: ['S21', 'S260', 'S261'],
   },
   scenery: { ...TWO_NODES, ...SMALL_WINDOWS },
   play(scene) {

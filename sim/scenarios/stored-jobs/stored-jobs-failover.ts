@@ -7,7 +7,7 @@ export const storedJobsFailover: Scenario = {
   description: 'each stored job runs under its ID, through a failover and a power cut',
   proof: {
     mutants: ['promoted-job-stays', 'promoted-job-lost'],
-    invariants: ['S260', 'S261', 'S16'],
+    invariants: ['S260', 'S261', 'S16', 'S18'],
   },
   scenery: { nodes: 3, ...SMALL_WINDOWS },
   play(scene) {
