@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, type TaskClient } from 'skein/tasks';
 import { LAST_RELEASE } from '../../protocol/releases.ts';
 import { skein as cli } from '../support/features/limited-tokens.ts';
@@ -15,17 +16,21 @@ const TASKS = join(import.meta.dirname, '../tasks/client-tasks.ts');
 /** More than the last release keeps as runs, so that some are stored. */
 const DELAYED_JOBS = 560;
 const BURST_JOBS = 40;
+const ATTEMPTS_MAX = 200;
+const PASSING_ERRORS = new Set(['NO_LEADER', 'NODE_STOPPING', 'API_UNREACHABLE']);
 const { program, skip } = released(LAST_RELEASE.commit);
 
 const range = (length: number): number[] => Array.from({ length }, (_, index) => index);
 
-/** A burst can cost the last release its leader, and its error says to repeat the call. */
+/** Each client has only one node, which restarts, and a burst can cost the last release its leader. */
 async function repeated<T>(call: () => Promise<T>): Promise<T> {
-  for (;;)
+  for (let attempt = 1; ; attempt++)
     try {
       return await call();
     } catch (error) {
-      if ((error as { code?: string }).code !== 'NO_LEADER') throw error;
+      if (attempt === ATTEMPTS_MAX || !PASSING_ERRORS.has((error as { code: string }).code))
+        throw error;
+      await sleep(250);
     }
 }
 
@@ -36,7 +41,8 @@ async function burst(client: TaskClient): Promise<string[]> {
       n % 2 === 0 ? client.submit(echo, n, { key }) : client.trigger('echo', n, { key }),
     );
   const runs = await Promise.all(range(BURST_JOBS).map((n) => start(n)));
-  assert.deepEqual(await Promise.all(runs.map((run) => run.result())), range(BURST_JOBS));
+  const results = runs.map(({ id }) => repeated(() => client.attach(id).result()));
+  assert.deepEqual(await Promise.all(results), range(BURST_JOBS));
   return runs.map(({ id }) => id);
 }
 
