@@ -103,7 +103,7 @@ export async function runByHand(
   return started;
 }
 
-/** Returns what a client is told of a trigger's answer. */
+/** Converts a trigger's answer into the response or error for the client. */
 export function startedOf(trigger: TriggerToStart, answer: FireAnswer): Started | SkeinError {
   if (answer.outcome === 'skipped')
     return new SkeinError(
