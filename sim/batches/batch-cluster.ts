@@ -46,7 +46,7 @@ export class BatchCluster implements BatchRunner {
     const { nodes, kernel } = scene.cluster;
     const origin = nodes[0]!;
     if (this.#blobs > 0) this.#awaitIdleLinks();
-    const files = items.map(({ bytes }) => this.#newBlob(bytes));
+    const files = items.flatMap(({ bytes }) => (bytes === 0 ? [] : [this.#newBlob(bytes)]));
     const list = listOf(files);
     const jobs = items.map((item) => ({
       durationMs: item.workMs,

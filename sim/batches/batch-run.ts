@@ -53,5 +53,13 @@ export function batchSpec(
   };
   const files = { kind: 'tree', cid, name: '', size, count: items.length };
   const params = size === 0 ? {} : { files };
-  return { name: 'exec', params, env: {}, bundles: {}, modules: [each], readerNode };
+  return {
+    name: 'exec',
+    params,
+    env: {},
+    bundles: {},
+    modules: [each],
+    readerNode,
+    isReaderLocal: true,
+  };
 }

@@ -17,6 +17,7 @@ import { assert } from '../../src/core/lib/assert.ts';
 import { cellId, nodeId } from '../../src/core/lib/ids.ts';
 import { Planner } from '../../src/core/plan/planner.ts';
 import { COPY_REPORT_MS } from '../../src/runtime/blobs/limits.ts';
+import { copiesWanted } from '../../src/core/cell/state/files/copies.ts';
 import { coarse } from '../../src/runtime/leader/plannable.ts';
 import type { Timer } from '../../src/ports/clock.ts';
 import { Kernel } from '../kernel/kernel.ts';
@@ -103,8 +104,11 @@ export class ModelCluster implements BatchRunner {
     }
   }
 
-  /** With `oneCopy`, the results that are made on the user's host are not copied. */
-  run(items: readonly BatchItem[], options: Pick<RunSpec, 'oneCopy'> = {}): BatchResult {
+  /** The copies that no result waits for are not modelled. */
+  run(
+    items: readonly BatchItem[],
+    options: Pick<RunSpec, 'oneCopy' | 'isReaderLocal'> = {},
+  ): BatchResult {
     this.#items = items;
     this.#timeline = [];
     this.#beganAt = this.#kernel.now;
@@ -268,7 +272,8 @@ export class ModelCluster implements BatchRunner {
       },
       holders: [host.id, keeper.id],
     };
-    const isSent = host !== this.#origin || module.run.spec.oneCopy !== true;
+    const isSent =
+      host !== this.#origin || copiesWanted(module.run.spec, module.template, host.id) > 1;
     host.send(keeper, isSent ? size : 0, () =>
       this.#enter({ type: 'results', now: this.#now, jitter: 0, items: [result] }),
     );

@@ -22,6 +22,7 @@ const UNSIMULATED_RUN_FIELDS = [
   'resumes',
   'repeats',
   'readerNode',
+  'isReaderLocal',
   'delivers',
 ] as const satisfies readonly (keyof RunSpec)[];
 

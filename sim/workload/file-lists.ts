@@ -12,6 +12,7 @@ import { blobsOfList, isCorruptBlob, listOf, simBlobOf } from './files.ts';
 const PARAM = 'films';
 const LIST_RATE = 0.5;
 const READER_RATE = 0.5;
+const LOCAL_READER_RATE = 0.5;
 /** The first length is too short to be spread. */
 const LENGTHS = [STRIPES - 1, STRIPES, STRIPES + 7, 2 * STRIPES + 1];
 /** Lists begin at one of a few files, so some are equal and others share files across stripes. */
@@ -31,7 +32,10 @@ export function withFileList(random: Prng, nodes: readonly SimNode[], spec: RunS
     ...spec,
     params: { ...spec.params, [PARAM]: list },
     modules: [...spec.modules, drawModule(random)],
-    ...(random.chance(READER_RATE) && { readerNode: random.pick(nodes).id }),
+    ...(random.chance(READER_RATE) && {
+      readerNode: random.pick(nodes).id,
+      ...(random.chance(LOCAL_READER_RATE) && { isReaderLocal: true }),
+    }),
   };
 }
 

@@ -277,6 +277,11 @@ export const runRest = struct({
   continuedKeys: added(11, continuedKeys, drop('only the reducer sets it')),
   /** Whether a deployed task's job has its input in a file, which its trigger's code does not name. */
   hasInputFile: added(11, flag, refuse('An input of more than 32 KiB')),
+  /**
+   * Whether the submitter runs on the machine of `readerNode`, and syncs the results that it saves.
+   * The results that are made on that node then count before they have their second copy.
+   */
+  isReaderLocal: added(11, flag, drop('every result then waits for its second copy')),
 });
 
 export type ContinuedKey = Infer<typeof continuedKey>;

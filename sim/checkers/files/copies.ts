@@ -188,7 +188,7 @@ export class CopyChecker implements Checker {
     { run, module, outcome, holders = [], unable = [] }: ResultItem,
     template: number,
   ): void {
-    const wanted = copiesOf(spec, template);
+    const wanted = copiesOf(spec, template, holders[0]);
     if (wanted === 0 || outcome.files === undefined) return;
     this.committed += 1;
     this.unable += unable.length;
@@ -251,10 +251,12 @@ export function isMissing(shelf: BlobDisk, cid: Cid): boolean {
 
 /**
  * Returns the required number of copies: two for final artifacts and for outputs of effectful
- * modules, otherwise one. A run may ask for one copy of its final artifacts.
+ * modules, otherwise one. A run may ask for one copy of its final artifacts, or of those that are
+ * made on its client's machine without a share.
  */
-function copiesOf({ modules, oneCopy }: RunSpec, index: number): number {
-  const { files, effectful } = modules[index]!;
+function copiesOf(spec: RunSpec, index: number, maker: NodeId | undefined): number {
+  const { modules, oneCopy, isReaderLocal, readerNode } = spec;
+  const { files, effectful, requires } = modules[index]!;
   const outputs = files?.outputs ?? [];
   if (outputs.length === 0) return 0;
   const isInput = (other: ModuleSpec, name: string): boolean =>
@@ -267,5 +269,9 @@ function copiesOf({ modules, oneCopy }: RunSpec, index: number): number {
     foreach.source.output === name;
   const isTaken = (name: string): boolean =>
     modules.some((other) => isInput(other, name) || isList(other, name));
-  return effectful || (oneCopy !== true && !outputs.every(({ name }) => isTaken(name))) ? 2 : 1;
+  const usesShare = Object.keys(requires.tools).some((tool) => tool.startsWith('share:'));
+  const isLocal = isReaderLocal === true && maker === readerNode && !usesShare;
+  return effectful || (oneCopy !== true && !isLocal && !outputs.every(({ name }) => isTaken(name)))
+    ? 2
+    : 1;
 }

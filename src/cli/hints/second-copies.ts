@@ -38,7 +38,7 @@ export async function secondCopiesHint(
 function avoidableBytes(spec: RunSpec, { moduleList }: Run): number {
   const relaxed = { ...spec, oneCopy: true };
   const affected = spec.modules.filter(
-    (_, at) => copiesWanted(relaxed, at) < copiesWanted(spec, at),
+    (_, at) => copiesWanted(relaxed, at) < copiesWanted(spec, at, spec.readerNode),
   );
   const names = new Set(affected.map(({ name }) => name));
   const sizes = new Map<string, number>();

@@ -19,7 +19,7 @@ export interface Demand {
   readonly resultBytes: number;
   /** The node through which the user downloads the result. */
   readonly reader: NodeId | undefined;
-  /** Whether the result waits for a second copy. */
+  /** Whether the result waits for a second copy if it is made on `reader`, or if there is none. */
   readonly isCopied: boolean;
 }
 

@@ -689,7 +689,7 @@ export class Executions {
 
   /** Records an execution that holds no slot yet. */
   #register(claim: KnownSpec & { readonly item: Assigned }, gpus: GpuGrant): Running {
-    const running = newRunning(claim, gpus);
+    const running = newRunning(claim, gpus, this.#init.context.self);
     this.#running.set(claim.item.fence, running);
     this.#carried.note(claim.item.run, claim.runId, () => this.claims());
     return running;

@@ -4,7 +4,7 @@ import { graceMsOf, isExclusive } from '../../core/cell/spec/policy.ts';
 import type { ModuleSpec, Outcome } from '../../core/cell/spec/types.ts';
 import { passesFailedFiles } from '../../core/cell/state/failed-files/rule.ts';
 import { copiesWanted, makesFinalArtifacts } from '../../core/cell/state/files/copies.ts';
-import type { RunId } from '../../core/lib/ids.ts';
+import type { NodeId, RunId } from '../../core/lib/ids.ts';
 import type { AssignItem } from '../../protocol/messages.ts';
 import { isStreamable } from './call-streams.ts';
 import { requiresOfClaim, templateOf } from './execution.ts';
@@ -60,9 +60,10 @@ export interface Running {
 export function newRunning(
   { item, runId, spec }: KnownSpec & { readonly item: Assigned },
   gpus: GpuGrant,
+  self: NodeId,
 ): Running {
   const module = spec.modules[templateOf(item)]!;
-  const copies = copiesWanted(spec, templateOf(item));
+  const copies = copiesWanted(spec, templateOf(item), self);
   const isIntermediate = copies === 1 && !makesFinalArtifacts(spec, templateOf(item));
   return {
     item,

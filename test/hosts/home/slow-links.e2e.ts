@@ -29,8 +29,11 @@ homeTest('batches on slow links', async (home, t) => {
     return text;
   };
 
-  await t.test('exec names --one-copy when second copies take most of its time', async () => {
-    const text = await onWifi('two', 'ls *.in | skein exec --node desk -- crunch {} 1');
+  await t.test('exec --api names --one-copy when second copies take most of its time', async () => {
+    const text = await onWifi(
+      'two',
+      'ls *.in | skein exec --api http://127.0.0.1:8080 --node desk -- crunch {} 1',
+    );
     assert.match(text, /second copies of the results \(9\.5 MiB\) .*; add --one-copy/);
   });
 
@@ -45,14 +48,17 @@ homeTest('batches on slow links', async (home, t) => {
     );
   });
 
-  await t.test('with --one-copy, exec gives no hint, and the copies are still made', async () => {
-    assert.equal(
-      await onWifi('one', 'ls *.in | skein exec --node desk --one-copy -- crunch {} 1'),
-      '',
-    );
-    lan.setSpeed(desk.link, 1000);
-    await home.copied();
-  });
+  await t.test(
+    "exec does not wait for the copies of its own host's results, which are still made",
+    async () => {
+      assert.equal(await onWifi('one', 'ls *.in | skein exec --node desk -- crunch {} 1'), '');
+      const { runs } = await desk.api.call('GET /api/v1/runs');
+      const { moduleList } = await desk.api.call('GET /api/v1/runs/{run}', { run: runs[0]!.runId });
+      assert.ok(moduleList.some(({ holders }) => holders.length === 1));
+      lan.setSpeed(desk.link, 1000);
+      await home.copied();
+    },
+  );
 
   await t.test('run --out names and takes --one-copy too', async () => {
     const { node } = await desk.api.call('GET /api/v1/status');

@@ -25,7 +25,7 @@ function files(length: number, megabytes: number, workMs: number): BatchItem[] {
 const equal = [host(), host(), host()];
 const firstBatches: [string, BatchHost[], BatchItem[], number][] = [
   ['equal hosts', equal, files(60, 2, 2000), 21],
-  ['a slow link at the user', [host(50), host(), host()], files(50, 4, 800), 21],
+  ['a slow link at the user', [host(50), host(), host()], files(50, 4, 800), 15],
   ['a distant node', [host(), host(), host(10)], files(48, 4, 1600), 20],
   ['large files', [host(300), host(300), host(300)], files(12, 50, 10_000), 31],
   ['a large last file', equal, [...files(50, 1, 2000), ...files(1, 10, 20_000)], 22],
@@ -38,9 +38,9 @@ for (const [name, hosts, items, seconds] of firstBatches)
     assert.ok(ms <= 1000 * seconds);
   });
 
-test('with one copy, other nodes help despite a slow link at the user [full]', (t) => {
+test('with one copy, other nodes help despite a slow link at the node of a remote client [full]', (t) => {
   const cluster = new ModelCluster([host(50), host(), host()]);
-  const { ms } = cluster.run(files(50, 4, 800), { oneCopy: true });
+  const { ms } = cluster.run(files(50, 4, 800), { oneCopy: true, isReaderLocal: false });
   t.diagnostic(`${Math.round(ms)} ms`);
   assert.ok(ms <= 15_000);
 });

@@ -8,6 +8,7 @@ import type {
   FilesRef,
   ModuleSpec,
   ResultVerdict,
+  RunSpec,
 } from '../../../src/core/cell/spec/types.ts';
 import { nodeId, type Cid, type NodeId, type RunId } from '../../../src/core/lib/ids.ts';
 import { cidOf } from '../../../src/protocol/blobs/cid.ts';
@@ -44,8 +45,11 @@ class Story {
   readonly ref: FilesRef = { kind: 'file', cid: this.file.cid, name: 'f', size: 6, count: 1 };
   #index = 1;
 
-  constructor(open = 'abc') {
-    const run = { spec: spec(modules), modules: [] } as Partial<RunRecord> as RunRecord;
+  constructor(open = 'abc', change: Partial<RunSpec> = {}) {
+    const run = {
+      spec: { ...spec(modules), ...change },
+      modules: [],
+    } as Partial<RunRecord> as RunRecord;
     for (const [at, name] of open.split('').entries()) {
       this.nodes[0]!.state.sessions.set(at, { id: at, nodeId: nodeId(name) } as never);
       this.nodes[0]!.state.sessionOfNode.set(nodeId(name), at);
@@ -115,6 +119,20 @@ test('S24: an artifact must have as many replicas as possible, up to the configu
     if (bad) reports.only('S24');
     else reports.none();
     assert.equal(story.checker.committed, 1);
+  }
+});
+
+test("S24: only a result that is made on its client's machine may have one replica", () => {
+  for (const [change, bad] of [
+    [{ readerNode: 'a', isReaderLocal: true }, false],
+    [{ readerNode: 'b', isReaderLocal: true }, true],
+    [{ readerNode: 'a' }, true],
+  ] as const) {
+    const story = new Story('abc', change);
+    story.has('a');
+    const reports = story.result(0, 'a');
+    if (bad) reports.only('S24');
+    else reports.none();
   }
 });
 

@@ -5,6 +5,7 @@ import type { ModuleJson } from '../../../http/views/runs.ts';
 import { exitCodes, EXEC_FAILED } from '../../exit-codes.ts';
 import { line, type CliIo } from '../../io.ts';
 import { oneLine } from '../../output/format.ts';
+import type { Batch } from './batches/batch.ts';
 import { fragmentsOf, itemDirectories } from './command/fragments.ts';
 import { expandPlaceholders } from './inputs/placeholders.ts';
 import type { Plan, Task } from './compile.ts';
@@ -26,6 +27,7 @@ interface Outcome {
   readonly io: CliIo;
   readonly plan: Plan;
   readonly ended: readonly EndedTask[];
+  readonly batch: Pick<Batch, 'isDone'>;
   /** The line that avoids what the command certainly lacks. */
   readonly advisedLine?: string | undefined;
 }
@@ -39,8 +41,11 @@ interface FailureReport {
 
 /** Describes the failures. */
 export function reportFailures(outcome: Outcome, { words, isShell }: Invocation): FailureReport {
-  const { io, ended, plan } = outcome;
-  const failed = ended.filter(({ result }) => result.phase !== 'succeeded');
+  const { io, ended, plan, batch } = outcome;
+  // The cluster repeats a delivered item if it loses the only copy. That attempt does not matter here.
+  const failed = ended.filter(
+    ({ item, result }) => result.phase !== 'succeeded' && !batch.isDone(item?.number ?? 1),
+  );
   if (failed.length === 0) return { code: exitCodes.ok, needsOtherCommand: false };
   const say = (text: string): void => line(io.stderr, `skein: ${oneLine(text)}`);
   for (const task of failed.slice(0, FAILURES_SHOWN_MAX)) {

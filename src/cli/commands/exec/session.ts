@@ -20,6 +20,7 @@ import { say, resumeCommand, warnOfEditedInputs } from './batches/resume.ts';
 import type { Mention } from './command/findings.ts';
 import type { Invocation } from './invocation.ts';
 import { OrderedStdout } from './delivery/stdout.ts';
+import { syncResults } from './delivery/sync-results.ts';
 import { BatchStream } from './streaming/batch-stream.ts';
 import type { BatchFit } from './streaming/capacity.ts';
 import { cancelRun, watchRun } from './watch.ts';
@@ -250,6 +251,9 @@ export class Session {
     const warning = mixedBuildsWarning(this.batch);
     if (warning !== undefined) line(this.io.stderr, `skein: ${warning}`);
     await this.#stdout.finish();
+    // A resume that submits nothing may have delivered the results of such a run too.
+    if (this.submitted === undefined || this.submitted.isReaderLocal === true)
+      await syncResults(this.io, this.delivery);
     return isComplete && this.#held.size === 0;
   }
 
@@ -303,7 +307,7 @@ export class Session {
     const hint = this.submitted && (await secondCopiesHint(this.client, this.submitted, final));
     if (hint !== undefined) line(io.stderr, `skein: ${hint}`);
     const { code, needsOtherCommand } = reportFailures(
-      { io, plan, ended, advisedLine },
+      { io, plan, ended, advisedLine, batch: this.batch },
       invocation,
     );
     this.#needsOtherCommand = needsOtherCommand;

@@ -72,7 +72,9 @@ export async function adaptToNodes(
   const [chosen, variant] = isRequired && limited ? [limited, spec] : [spec, limited];
   const marked = isLive(io, io.stderr) ? { ...chosen, watched: true } : chosen;
   const placed = await withRequiredPrograms(io, client, job, marked);
-  return { spec: await withReaderNode(client, placed, flags), variant };
+  // No other node can make the result of `--all-nodes` again, so it waits for its second copy.
+  const reading = { oneCopy: flags.oneCopy, syncsResults: flags.allNodes !== true };
+  return { spec: await withReaderNode(client, placed, reading), variant };
 }
 
 /** A key that is in use never starts a run, so trying the variant can only find the earlier one. */

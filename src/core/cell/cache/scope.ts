@@ -86,6 +86,7 @@ export const unhashedRunFields: readonly (keyof RunRest)[] = [
   'unplaceable',
   'tableWarnings',
   'readerNode',
+  'isReaderLocal',
   'oneCopy',
   'watched',
   'delivers',

@@ -126,7 +126,7 @@ export class Estimator {
       speeds,
       resultBytes,
       reader,
-      isCopied: resultBytes > 0 && copiesWanted(spec, module.template) > 1,
+      isCopied: resultBytes > 0 && copiesWanted(spec, module.template, reader) > 1,
     };
   }
 

@@ -93,7 +93,9 @@ export function waitingForCopies(
   if (record === undefined || awaitingCopies.length + exited.length === 0) return [];
   const waiting = awaitingCopies.filter((fence) => {
     const module = record.claims.get(fence);
-    return module !== undefined && copiesWanted(module.run.spec, module.template) > 1;
+    return (
+      module !== undefined && copiesWanted(module.run.spec, module.template, record.nodeId) > 1
+    );
   });
   const idle = exited.filter((fence) => {
     const module = record.claims.get(fence);

@@ -15,10 +15,14 @@ const ITEMS = Array.from({ length: 24 }, () => ({
   resultBytes: 300_000,
   workMs: 1600,
 }));
+/** Any node can run these items, because they have no inputs. The last outlasts a node's timeout. */
+const VALUES = [...ITEMS, { ...ITEMS[0]!, workMs: 50_000 }].map((item) => ({ ...item, bytes: 0 }));
 const EQUAL = [150, 150, 150];
 const FAR_NODE = [150, 150, 1.5];
 const WIFI = [2, 150, 150];
 const WAIT_MS = 90_000;
+/** The client is on another machine than its node, as with `--api`. */
+const REMOTE = { isReaderLocal: false };
 
 /** A batch that has just been submitted on the first node. */
 class Batch extends BatchCluster {
@@ -28,18 +32,23 @@ class Batch extends BatchCluster {
   readonly inputs: readonly Cid[];
   readonly #key: string;
 
-  constructor(mbits: readonly number[], change: Partial<RunSpec> = {}, takeover?: 'always') {
+  constructor(
+    mbits: readonly number[],
+    change: Partial<RunSpec> = {},
+    takeover?: 'always',
+    items = ITEMS,
+  ) {
     super(
       'copies',
       mbits.map((mbit) => ({ slots: 2, slowness: 1, upMbit: mbit, downMbit: mbit })),
       takeover,
     );
-    this.#key = this.submit(ITEMS, change).key;
+    this.#key = this.submit(items, change).key;
     this.until('the run', () => this.isOn(this.witness));
-    this.inputs = blobsOfList(filesOfParam(this.record.spec.params, 'files')!.cid).map(
+    this.inputs = blobsOfList(filesOfParam(this.record.spec.params, 'files')?.cid).map(
       ({ cid }) => cid,
     );
-    assert.ok(this.inputs.length >= ITEMS.length);
+    assert.ok(items === VALUES || this.inputs.length >= items.length);
   }
 
   get record(): RunRecord {
@@ -98,7 +107,7 @@ test('a node that leaves during an exec hands its inputs over first [full]', () 
 });
 
 test('second copies avoid a far node [full]', () => {
-  const batch = new Batch(FAR_NODE);
+  const batch = new Batch(FAR_NODE, REMOTE);
   const [desk, tower, far] = batch.nodes;
   batch.finish();
   const late = batch.recorded.filter(({ nodeId }) => nodeId === desk!.id).slice(2);
@@ -110,9 +119,9 @@ test('second copies avoid a far node [full]', () => {
   assert.equal(countOnFar(), before);
 });
 
-for (const [at, name] of ["the user's node", 'the near node', 'the far node'].entries())
+for (const [at, name] of ['the node of a remote client', 'the near node', 'the far node'].entries())
   test(`no recorded result is lost if ${name} loses power during a batch [full]`, () => {
-    const batch = new Batch(FAR_NODE);
+    const batch = new Batch(FAR_NODE, at === 0 ? REMOTE : {});
     const victim = batch.nodes[at]!;
     const survivors = batch.scene.others(victim);
     batch.until('half of the results', () => batch.recorded.length >= ITEMS.length / 2);
@@ -129,13 +138,58 @@ for (const [at, name] of ["the user's node", 'the near node', 'the far node'].en
       assert.equal(batch.record.modules[index]!.acceptedFence, fence);
   });
 
-for (const oneCopy of [false, true])
-  test(`a batch on a slow link ends ${oneCopy ? 'before its copies with' : 'after its copies without'} oneCopy [full]`, () => {
-    const batch = new Batch(WIFI, { oneCopy });
+for (const [name, change, isEarly] of [
+  ['before its copies', {}, true],
+  ['after its copies if its client is remote', REMOTE, false],
+  ['before its copies with oneCopy', { ...REMOTE, oneCopy: true }, true],
+] as const)
+  test(`a batch on a slow link ends ${name} [full]`, () => {
+    const batch = new Batch(WIFI, change);
     batch.finish();
-    assert.equal(batch.uncopied(batch.results) > 0, oneCopy);
+    assert.equal(batch.uncopied(batch.results) > 0, isEarly);
+    const remote = batch.recorded.filter(({ nodeId }) => nodeId !== batch.witness.id);
+    if (!('oneCopy' in change)) assert.ok(remote.every(({ holders }) => holders.length >= 2));
     batch.copyEverything();
   });
+
+/** Returns the recorded items whose results only the first node has. */
+function onlyAtHome({ recorded, nodes: [, ...others] }: Batch): ModuleRecord[] {
+  return recorded.filter(({ outcome }) =>
+    blobsOfOutcome(outcome).some(({ cid }) => !others.some(({ blobs }) => hasDurably(blobs, cid))),
+  );
+}
+
+test("the loss of the client's machine repeats only its own results that had no copy [full]", () => {
+  const batch = new Batch(WIFI, {}, undefined, VALUES);
+  const [home, other] = batch.nodes;
+  const hasBoth = (): boolean =>
+    onlyAtHome(batch).length >= 2 && batch.recorded.some(({ nodeId }) => nodeId !== home!.id);
+  batch.until('results with and without copies', hasBoth);
+  const lost = onlyAtHome(batch).map(({ index }) => index);
+  assert.ok(onlyAtHome(batch).every(({ nodeId }) => nodeId === home!.id));
+  const kept = batch.recorded.filter(({ index }) => !lost.includes(index));
+  const fences = kept.map(({ index, acceptedFence }) => [index, acceptedFence] as const);
+  batch.scene.crash(home!, 'power');
+  batch.witness = other!;
+  batch.finish();
+  for (const index of lost) assert.notEqual(batch.record.modules[index]!.nodeId, home!.id);
+  for (const [index, fence] of fences)
+    assert.equal(batch.record.modules[index]!.acceptedFence, fence);
+  assert.equal(batch.uncopied(batch.results, batch.scene.others(home!)), 0);
+});
+
+test("the client's machine keeps its results through a power loss, and then copies them [full]", () => {
+  const batch = new Batch(WIFI);
+  const [home, other] = batch.nodes;
+  batch.finish();
+  assert.ok(onlyAtHome(batch).length > 0);
+  batch.scene.crash(home!, 'power');
+  batch.witness = other!;
+  batch.scene.run(30_000);
+  assert.equal(batch.record.phase, 'succeeded');
+  batch.scene.boot(home!);
+  batch.until('the copies', () => batch.uncopied(batch.results) === 0);
+});
 
 test('results with oneCopy go to the reader before it requests them [full]', () => {
   const batch = new Batch(EQUAL, { oneCopy: true });

@@ -3,13 +3,12 @@
  * an item is synced first, because the cluster's copies may be the only others.
  */
 import { Client } from '../../../../client/client.ts';
-import { errorMessage, usageError } from '../../../../errors.ts';
 import type { AwaitingItem } from '../../../../http/routes/deliveries.ts';
 import type { CliIo } from '../../../io.ts';
 import { Batch } from '../batches/batch.ts';
-import { syncDescriptor } from '../delivery/durable-paths.ts';
 import type { Delivery } from '../delivery/results.ts';
-import { isSpooled, OrderedStdout, outputFileOf } from '../delivery/stdout.ts';
+import { isSpooled, OrderedStdout } from '../delivery/stdout.ts';
+import { asNotDurable, syncResults } from '../delivery/sync-results.ts';
 
 /** How long a command that is about to end or to start another run waits for the cluster. */
 const LAST_CONFIRMATION_MS = 5000;
@@ -36,13 +35,8 @@ export function isSaved(
 
 /** @throws SkeinError OPTION_INVALID if the results or the batch's record cannot be synced */
 export async function syncSaved({ io, batch, delivery }: BatchReceiver): Promise<void> {
-  try {
-    await delivery.sync();
-    if (outputFileOf(io) !== undefined) await syncDescriptor(io.stdout.descriptor!);
-    await batch.journal!.sync();
-  } catch (error) {
-    throw usageError(`the results cannot be saved durably: ${errorMessage(error)}`);
-  }
+  await syncResults(io, delivery);
+  await batch.journal!.sync().catch(asNotDurable);
 }
 
 export async function confirm(

@@ -197,6 +197,7 @@ function specOfRerun(spec: RunSpec, before: RunRecord, command: Rerun): RunSpec 
     noCache: _noCache,
     repeats: _repeats,
     readerNode: _readerNode,
+    isReaderLocal: _isReaderLocal,
     oneCopy: _oneCopy,
     watched: _watched,
     delivers: _delivers,

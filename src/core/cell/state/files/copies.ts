@@ -9,6 +9,7 @@ import type { Outcome } from '../../spec/run-types.ts';
 import { specOf } from '../accessors.ts';
 import { blobsOfOutcome, filesOf } from '../../spec/files/files.ts';
 import { HOLDERS_MAX, NAME_LENGTH_MAX, UNABLE_MAX } from '../../spec/limits.ts';
+import { isSharePath } from '../../spec/shares/share-path.ts';
 import { editModule } from '../mutate.ts';
 import { isFinal, isRunFinal, type CellState, type ModuleRecord } from '../state.ts';
 import type { LostItem, ModuleSpec, ResultItem, RunSpec } from '../../spec/types.ts';
@@ -67,15 +68,26 @@ export function makesFinalArtifacts(spec: RunSpec, index: number): boolean {
 /**
  * Returns how many copies of a module's files must exist before its result counts, or 0 if it has
  * no file outputs.
+ * @param maker The node that runs the module, if it is known.
  */
-export function copiesWanted(spec: RunSpec, index: number): number {
+export function copiesWanted(spec: RunSpec, index: number, maker?: string): number {
   const module = spec.modules[index]!;
   if (filesOf(module).outputs.length === 0) return 0;
   // The outputs of an effectful module cannot be made again, so `oneCopy` does not apply to them.
   if (module.effectful) return SAFE_COPIES;
   // Neither can those of a failed module, or of the other items of its `foreach`.
   if (passesFailedFiles(spec, index)) return SAFE_COPIES;
-  return spec.oneCopy !== true && makesFinalArtifacts(spec, index) ? SAFE_COPIES : 1;
+  if (spec.oneCopy === true || isMadeBesideClient(spec, module, maker)) return 1;
+  return makesFinalArtifacts(spec, index) ? SAFE_COPIES : 1;
+}
+
+/**
+ * Whether a result is made on its client's machine, whose loss ends the client too. A module that
+ * uses a share does not qualify, because it may have changed files there, and is unsafe to repeat.
+ */
+function isMadeBesideClient(spec: RunSpec, module: ModuleSpec, maker: string | undefined): boolean {
+  if (spec.isReaderLocal !== true || maker === undefined || maker !== spec.readerNode) return false;
+  return !Object.keys(module.requires.tools).some(isSharePath);
 }
 
 /** Returns the holders of a module's files that have an open session. */
@@ -113,7 +125,8 @@ export function lacksCopies(
   { run, template }: ModuleRecord,
   { holders = [], unable = [] }: ResultItem,
 ): boolean {
-  const wanted = copiesWanted(run.spec, template);
+  // The first holder is the node that ran the module.
+  const wanted = copiesWanted(run.spec, template, holders[0]);
   if (wanted === 0 || mutant(state.hooks, 'copies-not-demanded')) return false;
   const present = new Set(holders.filter((node) => state.sessionOfNode.has(node)));
   if (present.size >= wanted || unable.length >= UNABLE_MAX) return false;

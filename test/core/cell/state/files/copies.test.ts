@@ -12,9 +12,11 @@ import {
   INPUTS_MISSED_MAX,
   UNABLE_MAX,
 } from '../../../../../src/core/cell/spec/limits.ts';
+import { LEVEL_MIN } from '../../../../../src/core/cell/spec/level.ts';
 import { stateHash } from '../../../../../src/core/cell/snapshot/snapshot.ts';
-import type { ModuleSpec } from '../../../../../src/core/cell/spec/types.ts';
+import type { ModuleSpec, RunSpec } from '../../../../../src/core/cell/spec/types.ts';
 import { nodeId } from '../../../../../src/core/lib/ids.ts';
+import { specAtLevel } from '../../../../../src/records/run.ts';
 import { failed, module, spec, succeeded, TestCell } from '../../support/cells.ts';
 import { chain, Files, left, makes, nodes, takes } from '../../support/files-cells.ts';
 
@@ -65,6 +67,56 @@ test('the required replica count depends on the eligible nodes', () => {
     assert.equal(told, verdict, `${open}: ${holders} hold it, ${unable} cannot`);
     assert.equal(cell.module(run, 0).phase, verdict === 'accepted' ? 'succeeded' : 'claimed');
   }
+});
+
+const localReader = { readerNode: 'a', isReaderLocal: true };
+
+function submitWith(cell: Files, change: Partial<RunSpec>, more: Partial<ModuleSpec> = {}): number {
+  const modules = [module('m', [], { ...makes([], 'o'), ...more })];
+  const reply = cell.apply({
+    type: 'submit',
+    requestKey: 'k',
+    spec: { ...spec(modules), ...change },
+  });
+  assert.ok(reply.type === 'run');
+  return reply.run;
+}
+
+test("only a repeatable result that is made on its client's machine counts with one replica", () => {
+  const table: readonly (readonly [Partial<RunSpec>, Partial<ModuleSpec>, string, string])[] = [
+    [localReader, {}, 'a', 'accepted'],
+    [localReader, {}, 'b', 'needCopies'],
+    [{ ...localReader, oneCopy: true }, {}, 'b', 'accepted'],
+    [localReader, { effectful: true }, 'a', 'needCopies'],
+    [{ readerNode: 'a' }, {}, 'a', 'needCopies'],
+  ];
+  for (const [change, more, maker, verdict] of table) {
+    const cell = new Files('ab');
+    const run = submitWith(cell, change, more);
+    const fence = cell.claim(run, 0, cell.sessions[maker]!);
+    assert.equal(cell.deliver(run, 0, fence, left('o'), maker), verdict, JSON.stringify(change));
+  }
+  const plain = module('m', [], makes([], 'o'));
+  const onShare = { ...plain, requires: { ...plain.requires, tools: { 'share:nas': '*' } } };
+  const mixed = { ...spec([plain, onShare]), ...localReader };
+  assert.deepEqual([copiesWanted(mixed, 0, 'a'), copiesWanted(mixed, 1, 'a')], [1, 2]);
+  assert.equal(copiesWanted(specAtLevel(mixed, LEVEL_MIN), 0, 'a'), 2);
+});
+
+test('a rerun has no client, so its results need two replicas on every node', () => {
+  const cell = new Files('ab');
+  const first = submitWith(cell, localReader);
+  cell.deliver(first, 0, cell.claim(first, 0, cell.sessions['a']!), failed(), '');
+  const reply = cell.apply({
+    type: 'rerun',
+    run: first,
+    requestKey: 'again',
+    failedOnly: true,
+    modules: [],
+  });
+  assert.ok(reply.type === 'run');
+  const fence = cell.claim(reply.run, 0, cell.sessions['a']!);
+  assert.equal(cell.deliver(reply.run, 0, fence, left('o'), 'a'), 'needCopies');
 });
 
 test('an under-replicated result does not end the claim or use an attempt, and is accepted when resent', () => {
