@@ -1,5 +1,6 @@
 /** Serves the HTTP API of a real node. */
 import { tryOr } from '../errors.ts';
+import { endedSessionStore } from '../io/data-dir/ended-sessions.ts';
 import { writeHttpNote } from '../io/data-dir/http-note.ts';
 import type { FollowedRepositories } from '../features/repositories/start.ts';
 import type { Shares } from '../features/shares/start.ts';
@@ -86,6 +87,7 @@ export async function serveHttp(
     version: VERSION,
     token: access.token,
     sessionSecret: basis.identity.privateKey.raw,
+    endedSessions: endedSessionStore(dataDir.path),
     clusterAccess: new ClusterAccess(runtime, auditOutbox),
     httpWorkers: runtime.httpWorkers,
     secrets,

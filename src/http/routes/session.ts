@@ -66,15 +66,15 @@ export const sessionOperations = [
     },
   }),
   operation('DELETE /api/v1/session', {
-    summary: 'Log out by deleting the session cookie',
+    summary: 'Log out',
     role: 'viewer',
     scoped: 'read',
+    description: 'The session cookie is deleted, and a copy of it no longer works.',
     answer: z.strictObject({ isOpen: z.boolean() }),
-    handle: ({ sessions }, { request, reply }) => {
+    handle: async ({ sessions, userOf }, { request, reply }) => {
+      const ended = sessions.end(request.headers.cookie ?? '', await userOf?.(request.raw.socket));
       // A browser that uses HTTPS may also have the cookie of an earlier login without it.
-      reply.header('set-cookie', [
-        ...new Set([sessions.end(), cookieFor(request, sessions.end())]),
-      ]);
+      reply.header('set-cookie', [...new Set([ended, cookieFor(request, ended)])]);
       return { isOpen: false };
     },
   }),

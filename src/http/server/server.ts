@@ -137,6 +137,7 @@ function protect(app: FastifyInstance, init: HttpInit): AuthServices {
     token,
     secret: init.sessionSecret ?? randomBytes(32),
     now: Date.now,
+    store: init.endedSessions,
   });
   const tokens = clusterAccess && new TokenChecker(clusterAccess);
   const isLocalSocket = ({ raw }: FastifyRequest): boolean =>

@@ -1,4 +1,5 @@
 /** What a server is built from, and what the handlers of its operations can use. */
+import type { EndedSessionStore } from '../../io/data-dir/ended-sessions.ts';
 import type { Socket } from 'node:net';
 import type { FastifyRequest } from 'fastify';
 import type { Observer } from '../../ports/observer.ts';
@@ -90,6 +91,11 @@ export interface HttpInit {
    * @default random, so that sessions end with the server
    */
   readonly sessionSecret?: Uint8Array;
+  /**
+   * Keeps logouts across a restart.
+   * @default none
+   */
+  readonly endedSessions?: EndedSessionStore;
   /**
    * The cluster's tokens and audit log.
    * @default none

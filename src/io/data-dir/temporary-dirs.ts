@@ -20,6 +20,7 @@ const DISPOSABLE: ReadonlySet<string> = new Set([
   HOST_FILE,
   SOCKET_NAME,
   'blobs',
+  'ended-sessions.json',
   'http.json',
   'http.token',
   'keyring.json',

@@ -9,6 +9,7 @@ import { pipelineCheckSchema } from '../../../src/http/views/pipelines.ts';
 import { moduleSchema, runTableSchema } from '../../../src/http/views/runs.ts';
 import { Sessions } from '../../../src/http/auth/sessions.ts';
 import type { LoginLinkJson } from '../../../src/http/routes/session.ts';
+import { endedSessionStore } from '../../../src/io/data-dir/ended-sessions.ts';
 import { fakeSpec } from '../../support/fake-node.ts';
 import { testServer } from '../support.ts';
 
@@ -120,6 +121,24 @@ test('a web UI session survives a restart, but expires after 12 hours or a token
   );
   for (const content of [raised.toString('base64url'), '', 'é'])
     assert.equal(read({}, cookie.replace(/=[^.]*/, `=${content}`)), undefined);
+});
+
+test('logging out ends a copy of the cookie, even after a restart, and no other session', async () => {
+  const sessionSecret = new Uint8Array(32);
+  const start = () =>
+    testServer({ token: 'secret', sessionSecret, endedSessions: endedSessionStore(folder) })
+      .request;
+  const [request, url] = [start(), '/api/v1/session'];
+  const logIn = async (): Promise<string> => {
+    const { headers } = await request({ method: 'POST', url, payload: { token: 'secret' } });
+    return String(headers['set-cookie']).split(';')[0]!;
+  };
+  const [ended, other] = [await logIn(), await logIn()];
+  await request({ method: 'DELETE', url, headers: { cookie: ended } });
+  for (const send of [request, start()]) {
+    assert.equal((await send({ url, headers: { cookie: ended } })).statusCode, 401);
+    assert.equal((await send({ url, headers: { cookie: other } })).statusCode, 200);
+  }
 });
 
 test('a login link requires authentication, works once and expires after a minute', async () => {
