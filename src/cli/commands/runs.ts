@@ -77,8 +77,18 @@ const cancel = defineCommand({
     const several = new SeveralRuns(session);
     const { results } = await several.apply(
       await several.find(names, 'unfinished'),
-      ({ runs, ...options }) =>
-        write('POST /api/v1/runs:cancel', { ...options, body: { runs, reason } }),
+      async ({ runs, ...options }) => {
+        const body = { runs, reason };
+        const { warning, ...outcome } = await write('POST /api/v1/runs:cancel', {
+          ...options,
+          body,
+        });
+        // Each run is printed as if it had been cancelled alone.
+        return {
+          ...outcome,
+          runs: outcome.runs.map((run) => ({ ...run, ...(warning && { warning }) })),
+        };
+      },
       cancelOne,
     );
     for (const summary of results) report(summary);

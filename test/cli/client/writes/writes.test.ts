@@ -51,6 +51,19 @@ test('each write gets a unique request key that is reused on retry [full]', asyn
   }
 });
 
+test('each of several cancelled runs is printed with the partition warning [full]', async (t) => {
+  const bed = new TestBed(t);
+  const warning = { nodes: [], message: 'far is unreachable' };
+  const api = Object.assign(new FakeNode(), { partitionWarning: () => warning });
+  await bed.serve(api);
+  const runs = [await api.submit(fakeSpec()), await api.submit(fakeSpec())].map(
+    ({ runId }) => runId,
+  );
+  const { stdout, stderr } = await bed.run(['runs', 'cancel', ...runs, '-o', 'json']);
+  assert.equal(stdout.match(/"warning":/g)?.length, 2);
+  assert.equal(stderr, 'warning: far is unreachable\n');
+});
+
 test('suggests retrying a write only if the outcome is unknown', () => {
   const hint = (error: SkeinError): unknown =>
     (withAdvice(error, 'Repeat.') as SkeinError).data['hint'];
