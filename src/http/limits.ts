@@ -83,3 +83,5 @@ export const LOGIN_ADDRESSES_MAX = 10_000;
 
 /** The most runs that one request to cancel or rerun can name. */
 export const RUNS_NAMED_MAX = 10_000;
+/** The `selection` of a full backlog has up to three characters for each job, and fits in a message. */
+export const SELECTION_LENGTH_MAX = 3_500_000;

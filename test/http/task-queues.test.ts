@@ -42,14 +42,13 @@ test('jobs are counted, paused, and repaired only once', async () => {
 test('acting on many runs needs a count, reports each refusal, and can be repeated', async () => {
   const { cluster, api, send } = stage();
   const { runId } = await within(cluster, api.submit(jobSpec({ delay: '1d' })));
-  const filter = { state: 'delayed' };
   assert.match(await send('POST', 'runs:cancel', {}), /^400 .*must have `runs`/);
-  assert.match(await send('POST', 'runs:cancel', { filter }), /^400 .*requires `asOf`/);
-  assert.match(await send('POST', 'runs:cancel', { filter, asOf: 'now' }), /^400 .*must be the/);
+  assert.match(await send('POST', 'runs:cancel', { selection: 'all' }), /^400 .*must be that of/);
+  assert.match(await send('GET', 'runs?select=all'), /^400 .*select requires state/);
   const named = await send('POST', 'runs:cancel', { runs: ['zzzz', runId] });
   assert.match(named, /^200 {"done":1,"skipped":0,"refused":1,.*"zzzz","code":"RUN_NOT_FOUND"/);
-  const [, asOf] = /"asOf":"(.+?)"/.exec(await send('GET', 'runs?state=cancelled'))!;
-  const body = { filter: { state: 'cancelled' }, asOf, failedOnly: true };
+  const list = await send('GET', 'runs?state=cancelled&select=all');
+  const body = { selection: /"selection":"(.+?)"/.exec(list)![1], failedOnly: true };
   assert.match(await send('POST', 'runs:rerun', body), /^200 {"done":1,"skipped":0/);
   assert.match(await send('POST', 'runs:rerun', body), /^200 {"done":0,"skipped":1/);
   cluster.run(1000);

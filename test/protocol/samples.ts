@@ -1038,6 +1038,7 @@ export const workMessages: WorkMessage[] = [
     },
     hint,
   },
+  { type: 'forwardReply', id: 10, reply: { type: 'cancelled', count: 3 }, hint },
   { type: 'forwardReply', id: 10, reply: { type: 'session', session: 4 }, hint },
   { type: 'forwardReply', id: 10, reply: { type: 'run', run: 5, runId, duplicate: true }, hint },
   { type: 'forwardReply', id: 10, reply: { type: 'results', verdicts: ['stale'] }, hint },

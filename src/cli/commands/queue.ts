@@ -117,11 +117,10 @@ const cancel = defineCommand({
   ],
   examples: [['Stop a newsletter', 'skein queue cancel newsletter --reason "wrong link"']],
   options: { '--reason <text>': 'Record a reason for the cancel', ...writeOptions },
-  async run({ io, client, write, flags, print }, task) {
+  async run({ write, flags, print }, task) {
     if (task === '')
       throw usageError('the name of the task is empty', 'Run `skein queue` to list the tasks.');
     const body = { reason: flags.reason };
-    const before = (await askTasks(client)).tasks.find(({ name }) => name === task);
     const answer = await write('POST /api/v1/queue/tasks/{task}:cancel', {
       task,
       body,
@@ -129,11 +128,6 @@ const cancel = defineCommand({
     });
     const jobs = groupedCount(answer.cancelled, 'waiting job');
     print(answer, String(answer.cancelled), `cancelled ${jobs} of ${subjectOf(task)}`);
-    if (before !== undefined && before.ready > 0 && before.paused === null)
-      line(
-        io.stderr,
-        'The task was not paused, so some of these jobs may have started before the cancel reached them.',
-      );
   },
 });
 

@@ -6,11 +6,11 @@ import { declaredFields } from '../../api/view.ts';
 import { concernsOneRun } from '../../api/run-refusals.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { WriteOptions } from '../../runtime/api.ts';
-import type { RunSelection } from '../../runtime/client/views/run-selection.ts';
+import { requestKeyOfRun, type RunSelection } from '../../runtime/client/views/run-selection.ts';
 import { NAME_LENGTH_MAX } from '../../records/limits.ts';
-import { RUNS_NAMED_MAX } from '../limits.ts';
+import { HTTP_BODY_BYTES_MAX, RUNS_NAMED_MAX, SELECTION_LENGTH_MAX } from '../limits.ts';
 import { operation } from '../server/operation.ts';
-import { reasonBodySchema, rerunBodySchema, runsQuerySchema } from '../server/schemas.ts';
+import { reasonBodySchema, rerunBodySchema } from '../server/schemas.ts';
 import { rerunRun } from '../submissions/rerun.ts';
 import { count, warningShape } from '../views/common.ts';
 import { acceptedSchema, runSummarySchema } from '../views/runs.ts';
@@ -22,6 +22,8 @@ const FULL_CLUSTER_WAITS_MAX = 3600;
 /** The response for a selection from a list has at most this many refusals. */
 const REFUSALS_LISTED_MAX = 10;
 
+const BODY_BYTES_MAX = HTTP_BODY_BYTES_MAX + SELECTION_LENGTH_MAX;
+
 const targetShape = {
   runs: z
     .array(z.string().min(1).max(NAME_LENGTH_MAX))
@@ -29,15 +31,12 @@ const targetShape = {
     .max(RUNS_NAMED_MAX)
     .exactOptional()
     .meta({
-      description: 'The IDs of the runs. Without `asOf`, each is treated as by its own request',
+      description:
+        'The IDs of the runs. Without `selection`, each is treated as by its own request',
     }),
-  filter: runsQuerySchema
-    .pick({ state: true, name: true, find: true, findGit: true, trigger: true, since: true })
-    .exactOptional()
-    .meta({ description: 'The filters of the list. Requires `asOf`, and `state` or `runs`' }),
-  asOf: z.string().max(NAME_LENGTH_MAX).exactOptional().meta({
+  selection: z.string().max(SELECTION_LENGTH_MAX).exactOptional().meta({
     description:
-      'The `asOf` of the list. A run that is newer, or whose state has changed, is skipped',
+      'The `selection` of a list, which `runs` can narrow. A run whose state has changed is skipped',
   }),
 };
 
@@ -51,21 +50,23 @@ const outcomeShape = {
   refused: count,
   refusals: z
     .array(refusalSchema)
-    .meta({ description: `With \`asOf\`, only the first ${REFUSALS_LISTED_MAX}` }),
+    .meta({ description: `With \`selection\`, only the first ${REFUSALS_LISTED_MAX}` }),
   ...warningShape,
 };
 
 const cancelledSchema = z
   .strictObject({
     ...outcomeShape,
-    runs: z.array(runSummarySchema).meta({ description: 'The cancelled runs. Empty with `asOf`' }),
+    runs: z
+      .array(runSummarySchema)
+      .meta({ description: 'The cancelled runs. Empty with `selection`' }),
   })
   .meta({ id: 'RunsCancelled' });
 
 const rerunSchema = z
   .strictObject({
     ...outcomeShape,
-    runs: z.array(acceptedSchema).meta({ description: 'The new runs. Empty with `asOf`' }),
+    runs: z.array(acceptedSchema).meta({ description: 'The new runs. Empty with `selection`' }),
   })
   .meta({ id: 'RunsRerun' });
 
@@ -74,8 +75,9 @@ export const manyRunsOperations = [
     summary: 'Cancel many runs',
     role: 'runner',
     description:
-      'With `asOf`, a waiting run that has started meanwhile continues, and so does the clean-up of a cancelled one. If more than 1,000 waiting runs are selected, most cancelled jobs are not listed afterwards.',
+      'With `selection`, a waiting run that has started meanwhile continues, and so does the clean-up of a cancelled one. If more than 1,000 waiting runs are selected, most cancelled jobs are not listed afterwards.',
     isWrite: true,
+    bodyBytesMax: BODY_BYTES_MAX,
     body: z
       .strictObject({ ...targetShape, ...reasonBodySchema.unwrap().unwrap().shape })
       .meta({ examples: [{ runs: ['7f01', '8a2c'], reason: 'wrong branch' }] }),
@@ -95,10 +97,11 @@ export const manyRunsOperations = [
     summary: 'Rerun many finished runs',
     role: 'runner',
     description:
-      'With `asOf`, only `failed` and `cancelled` runs are rerun, each at most once, and a job keeps a due time that is still ahead. While the cluster is full, the request waits.',
+      'With `selection`, only `failed` and `cancelled` runs are rerun, each at most once, and a job keeps a due time that is still ahead. While the cluster is full, the request waits.',
     // The log commands that create the runs also add their audit entries.
     isAudited: false,
     isWrite: true,
+    bodyBytesMax: BODY_BYTES_MAX,
     body: z
       .strictObject({
         ...targetShape,
@@ -107,12 +110,14 @@ export const manyRunsOperations = [
       .meta({ examples: [{ runs: ['7f01', '8a2c'], failedOnly: true }] }),
     answer: rerunSchema,
     handle: async (services, { body, request, write }) => {
-      const { runs: named = [], filter: _filter, asOf: _asOf, ...given } = body;
+      const { runs: named = [], selection: _selection, ...given } = body;
       const selection = selectionOf(body);
-      const selected = selection && (await services.api.selectRuns('rerun', selection));
+      const { requestKey = randomUUID() } = write;
+      const selected =
+        selection && (await services.api.selectRuns({ ...selection, action: 'rerun', requestKey }));
       const settings = { ...given, ...(selected && { skipRepaired: true, keepsDueTime: true }) };
       const runs = selected?.idle.toReversed() ?? named;
-      const outcome = await applyToEach(runs, write, async (run, options) => {
+      const outcome = await applyToEach(runs, { ...write, requestKey }, async (run, options) => {
         const answer = await whenAccepted(() =>
           rerunRun(services, request, run, settings, options),
         );
@@ -121,10 +126,11 @@ export const manyRunsOperations = [
           : undefined;
       });
       if (selected === undefined) return outcome;
-      const skipped = selected.confirmed - outcome.done - outcome.refused;
+      const done = selected.done + outcome.done;
       return {
         ...outcome,
-        skipped,
+        done,
+        skipped: selected.confirmed - done - outcome.refused,
         refusals: outcome.refusals.slice(0, REFUSALS_LISTED_MAX),
         runs: [],
       };
@@ -133,32 +139,13 @@ export const manyRunsOperations = [
 ];
 
 /** Returns undefined if the request names its runs without a list. */
-function selectionOf({ runs, filter, asOf }: Target): RunSelection | undefined {
-  if (runs === undefined && filter?.state === undefined)
-    throw new SkeinError(
-      'REQUEST_INVALID',
-      'The body must have `runs`, or a `filter` with a `state`',
-    );
-  if (asOf === undefined) {
-    if (filter === undefined) return undefined;
-    throw new SkeinError(
-      'REQUEST_INVALID',
-      '`filter` requires `asOf`, which `GET /api/v1/runs` returns for the same filters',
-    );
-  }
-  const { state, name, find, findGit, trigger, since } = filter ?? {};
-  return {
-    asOf,
-    ...(runs && { runs }),
-    filter: {
-      ...(state !== undefined && { state }),
-      ...(name !== undefined && { name }),
-      ...(find !== undefined && { find }),
-      ...(findGit === 'true' && { findGit: true }),
-      ...(trigger !== undefined && { trigger }),
-      ...(since !== undefined && { submittedMin: Date.parse(since) }),
-    },
-  };
+function selectionOf({ runs, selection }: Target): RunSelection | undefined {
+  if (selection !== undefined) return { selection, ...(runs && { runs }) };
+  if (runs !== undefined) return undefined;
+  throw new SkeinError(
+    'REQUEST_INVALID',
+    'The body must have `runs`, or the `selection` that `GET /api/v1/runs` returns',
+  );
 }
 
 /**
@@ -175,7 +162,7 @@ async function applyToEach<Result>(
   const distinct = new Set(ids);
   for (const run of distinct)
     try {
-      const result = await act(run, { ...write, requestKey: `${requestKey}.${run}` });
+      const result = await act(run, { ...write, requestKey: requestKeyOfRun(requestKey, run) });
       if (result !== undefined) runs.push(result);
     } catch (error) {
       if (!isSkeinError(error) || !concernsOneRun(error)) throw error;

@@ -267,16 +267,23 @@ async function listRuns(
 ): Promise<View<typeof runListSchema>> {
   const { limit, cursor, phase, state, status, name, find, trigger, since, group, consistency } =
     query;
-  const { findGit, branch, tag, commit } = query;
+  const { findGit, branch, tag, commit, select } = query;
+  const hasGit = (branch ?? tag ?? commit) !== undefined;
   const byName = group === 'name';
   if (byName && cursor !== undefined)
     throw new SkeinError(
       'REQUEST_INVALID',
       'group cannot be combined with cursor: groups are returned in one page, up to limit',
     );
-  const { count, phases, states, asOf, runs, next, groupsCount, groups } = await api.runList({
+  if (select !== undefined && (state === undefined || hasGit))
+    throw new SkeinError(
+      'REQUEST_INVALID',
+      'select requires state, and cannot be combined with branch, tag or commit',
+    );
+  const { count, phases, states, selection, runs, next, groupsCount, groups } = await api.runList({
     limit,
     byName,
+    ...(select !== undefined && { selectsAll: true }),
     ...(cursor !== undefined && { after: cursor as RunId }),
     ...(phase !== undefined && { phase }),
     ...(state !== undefined && { state }),
@@ -286,7 +293,7 @@ async function listRuns(
     ...(findGit === 'true' && { findGit: true }),
     ...(trigger !== undefined && { trigger }),
     ...(triggers !== undefined && { triggers }),
-    ...((branch ?? tag ?? commit) !== undefined && { git: { branch, tag, commit } }),
+    ...(hasGit && { git: { branch, tag, commit } }),
     ...(since !== undefined && { submittedMin: Date.parse(since) }),
     ...(consistency !== undefined && { consistency }),
   });
@@ -294,7 +301,7 @@ async function listRuns(
     count,
     phases,
     ...(states && { states }),
-    ...(asOf !== undefined && { asOf }),
+    ...(selection !== undefined && { selection }),
     runs: runs.map((run) => declaredFields(runView.runSummarySchema, run)),
     nextCursor: next === '' ? null : next,
     ...(byName && { groupsCount, groups }),

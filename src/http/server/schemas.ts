@@ -469,6 +469,9 @@ export const runsQuerySchema = z.strictObject({
   group: z.literal('name').optional().meta({
     description: 'Return `groups`, one per pipeline with its newest runs, instead of `runs`',
   }),
+  select: z.literal('all').optional().meta({
+    description: 'Let `selection` name the runs of all pages. Requires `state`, and no Git filter',
+  }),
   status: status.optional(),
   consistency: consistencySchema,
 });

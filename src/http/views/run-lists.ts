@@ -37,8 +37,8 @@ export const runListSchema = z
     states: z.partialRecord(runState, count).exactOptional().meta({
       description: 'The same for each state that has runs',
     }),
-    asOf: z.string().exactOptional().meta({
-      description: 'Pass this to `POST /api/v1/runs:cancel` or `:rerun` to act on the counted runs',
+    selection: z.string().exactOptional().meta({
+      description: 'Names the runs of this page for `POST /api/v1/runs:cancel` or `:rerun`',
     }),
     runs: z.array(runSummarySchema),
     nextCursor: z.string().nullable(),

@@ -176,6 +176,11 @@ export interface RunListOptions extends ReadOptions {
    * @default false
    */
   readonly byName?: boolean;
+  /**
+   * Makes `selection` name the runs of all pages. It requires `state`.
+   * @default false
+   */
+  readonly selectsAll?: boolean;
 }
 
 /** The runs that match a query, newest first. */
@@ -186,8 +191,8 @@ export interface RunList {
   readonly phases: { readonly [phase in RunPhase]: number };
   /** The same for each state that has runs. A node of version 0.7.0 omits it. */
   readonly states?: { readonly [state in RunState]?: number };
-  /** Identifies the moment and the count of this list, for an action on its runs. */
-  readonly asOf?: string;
+  /** Names the runs of this page and their states, for an action on them. */
+  readonly selection?: string;
   /** One page of runs; empty if the runs are grouped by name. */
   readonly runs: readonly RunSummary[];
   /** The last run of this page if more pages follow; otherwise ''. */

@@ -1,4 +1,5 @@
 /** The promise-based reads and writes on which the API of every resource is built. */
+import type { Reply } from '../../core/cell/spec/reply.ts';
 import { isLatest } from '../../core/cell/state/accessors.ts';
 import type { RunId } from '../../core/lib/ids.ts';
 import { uuidV7 } from '../../core/lib/uuid-v7.ts';
@@ -89,6 +90,11 @@ export class ClusterClient {
     return promised<void>(undefined, (done) =>
       this.#runtime.write(audited(request, options), done, options.isAbandoned),
     );
+  }
+
+  /** Commits a write that has its own ID, and returns the reducer's reply. */
+  request(request: WriteRequest): Promise<Reply> {
+    return promised<Reply>(undefined, (done) => this.#runtime.request(request, done));
   }
 
   newKey(): string {

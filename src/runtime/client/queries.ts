@@ -52,7 +52,12 @@ import { LazyAnswer } from './views/lazy-answer.ts';
 import { activeRuns } from './views/active-runs.ts';
 import { queueCounts } from './views/task-counts.ts';
 import { pauseOfTask } from '../../core/cell/state/scheduling/task-queues.ts';
-import { countWaitingJobs, hasWaitingJobs } from '../../core/cell/rules/backlog/cancel.ts';
+import { supports } from '../../core/cell/spec/level.ts';
+import {
+  countWaitingJobs,
+  hasWaitingJobs,
+  unstartedRunsOf,
+} from '../../core/cell/rules/backlog/cancel.ts';
 
 const internal = { isInternal: true } as const;
 
@@ -88,7 +93,16 @@ const queries = {
       const selection = { task, acceptedBy: typeof given === 'number' ? given : state.now };
       const count =
         hasWaitingJobs(state, selection) && Math.max(1, countWaitingJobs(state, selection));
-      return { acceptedBy: selection.acceptedBy, count: count || 0 };
+      // The jobs that are claimed ahead are left to `cancelRuns`, which level 10 lacks.
+      const unstarted =
+        count === false && supports(state.level, 'selectedRuns')
+          ? unstartedRunsOf(state, selection).map(({ runId }) => runId)
+          : undefined;
+      return {
+        acceptedBy: selection.acceptedBy,
+        count: count || 0,
+        ...(unstarted && { unstarted: unstarted.toReversed(), at: state.now }),
+      };
     },
   ),
   taskPause: query(text, pauseOfTask),

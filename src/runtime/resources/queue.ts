@@ -1,14 +1,12 @@
 /** Shows, explains and pauses the queue. */
 import { TEXT_LENGTH_MAX } from '../../protocol/limits.ts';
 import type {
-  CancelledJobs,
   NodeApi,
   Paused,
   QueueCounts,
   QueueView,
   ReadOptions,
   TaskCounts,
-  Warned,
   WriteOptions,
 } from '../api.ts';
 import { type ClusterClient, type Resource, STRONG } from '../client/cluster-client.ts';
@@ -59,33 +57,8 @@ export function queueApi(client: ClusterClient) {
     });
   }
 
-  /** Jobs that are accepted meanwhile stay. A repeated request cancels nothing once this has ended. */
-  function cancelJobs(
-    task: string,
-    given = '',
-    options: WriteOptions = {},
-  ): Promise<Warned<CancelledJobs>> {
-    const reason = given.slice(0, TEXT_LENGTH_MAX);
-    return client.withKey(options, async (key) => {
-      const last = writeId(key, ['cancelJobs', task]);
-      if (await client.wasAccepted(last)) return { name: task, cancelled: 0 };
-      const { acceptedBy, count } = await client.read('waitingJobs', { task }, STRONG);
-      const request = { type: 'cancelJobs', task, acceptedBy, reason } as const;
-      // This write cancels nothing. It checks the name, and records who has asked.
-      const first = writeId(key, ['cancelJobs', task, 'audit']);
-      await client.write({ ...request, acceptedBy: 0, write: first }, options);
-      for (let left = count; left > 0;) {
-        await client.write({ ...request, write: writeId(client.newKey(), ['cancelJobs']) });
-        ({ count: left } = await client.read('waitingJobs', { task, acceptedBy }, STRONG));
-      }
-      await client.write({ ...request, acceptedBy: 0, write: last });
-      return client.warned({ name: task, cancelled: count });
-    });
-  }
-
   return {
     queue,
-    cancelJobs,
     pauseQueue: (reason = '', options = {}) =>
       setPaused(true, reason.slice(0, TEXT_LENGTH_MAX), options),
     resumeQueue: (options = {}) => setPaused(false, '', options),

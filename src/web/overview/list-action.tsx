@@ -16,8 +16,11 @@ import { statusOfState } from '../ui/components.tsx';
 import { statuses } from '../ui/icon.tsx';
 import { toast } from '../ui/toasts.tsx';
 
-type Target = Pick<Fields<'POST', 'runs:cancel'>['body'], 'runs' | 'filter' | 'asOf'>;
-export type ListFilter = NonNullable<Target['filter']>;
+type Target = Pick<Fields<'POST', 'runs:cancel'>['body'], 'runs' | 'selection'>;
+export type ListFilter = Pick<
+  Fields<'GET', 'runs'>,
+  'state' | 'name' | 'find' | 'findGit' | 'trigger' | 'since'
+>;
 
 /** What a confirmation names. It never changes while its dialog is open. */
 interface Counted {
@@ -41,22 +44,21 @@ export function ListAction({ filter, count }: { filter: () => ListFilter; count:
   const action = state && bulkActionOf[state];
   // The list on the screen may still be that of the previous filter, so the runs are counted again.
   const countAgain = async (): Promise<Counted | undefined> => {
-    const current = filter();
-    const list = await get('runs', { ...current, limit: 1, consistency: 'strong' });
+    const list = await get('runs', { ...filter(), limit: 1, select: 'all', consistency: 'strong' });
     if (list.count === 0) return void toast('No runs match the filters any more.');
     const counts = new Map([[state!, list.count]]);
-    return { action: action!, counts, target: { filter: current, asOf: list.asOf ?? '' } };
+    return { action: action!, counts, target: { selection: list.selection ?? '' } };
   };
   return <ActionButton action={action} count={count} noun="run" onCount={countAgain} />;
 }
 
-/** @param asOf The `asOf` of the list that shows the runs. */
+/** @param selection The `selection` of the list that shows the runs. */
 export function SelectionActions(props: {
   runs: readonly RunSummaryJson[];
-  asOf: string;
+  selection: string;
   onDone: () => void;
 }) {
-  const { asOf, onDone } = props;
+  const { selection, onDone } = props;
   return (['cancel', 'rerun'] as const).map((action) => {
     const runs = props.runs.filter((run) => bulkActionOf[shownState(run)] === action);
     const onCount = async (): Promise<Counted> => ({
@@ -64,7 +66,7 @@ export function SelectionActions(props: {
       counts: new Map(
         Array.from(Map.groupBy(runs, shownState), ([state, all]) => [state, all.length]),
       ),
-      target: { runs: runs.map(({ runId }) => runId), asOf },
+      target: { runs: runs.map(({ runId }) => runId), selection },
     });
     return (
       <ActionButton
@@ -124,14 +126,14 @@ function consequencesOf({ action, counts, target }: Counted): string {
     ([state, count]) => `${grouped(count)} ${statuses[statusOfState(state)][2].toLowerCase()}`,
   );
   return [
-    `${listed.join(', ')}${target.filter ? ', on all pages of this list' : ''}.`,
+    `${listed.join(', ')}${target.runs ? '' : ', on all pages of this list'}.`,
     action === 'rerun' &&
       'Only the modules that did not succeed run again. A job that is not due yet keeps its time.',
     states.some(isActiveState) && 'Running modules are stopped, and clean-up modules still run.',
     action === 'cancel' &&
       !states.every(isActiveState) &&
       'A waiting run that starts in the meantime continues.',
-    'Newer runs are not affected. The node finishes this even if you close the page.',
+    'No other runs are affected. The node finishes this even if you close the page.',
   ]
     .filter(Boolean)
     .join(' ');

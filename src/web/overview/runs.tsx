@@ -83,7 +83,11 @@ export function Runs() {
           filter={listFilter}
           count={isOutdated || selection.runs.length > 0 ? 0 : (list?.count ?? 0)}
         />
-        <SelectionActions runs={selection.runs} asOf={list?.asOf ?? ''} onDone={selection.clear} />
+        <SelectionActions
+          runs={selection.runs}
+          selection={list?.selection ?? ''}
+          onDone={selection.clear}
+        />
         <Button class="primary" icon="plus" role="runner" to="/new">
           New run
         </Button>

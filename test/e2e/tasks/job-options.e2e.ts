@@ -1,12 +1,14 @@
 /** Deploys and operates jobs on real nodes, with the built client and command line. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from 'skein/tasks';
 import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
+import type { RunListJson } from '../../../src/http/views/run-lists.ts';
 import { repository } from '../../docs/support/pages.ts';
 import { scenario } from '../support/scenario.ts';
+import { until } from '../support/until.ts';
 import { doubledRoot, echo, failing } from './client-tasks.ts';
 
 const JOBS = `
@@ -16,6 +18,21 @@ export const clock = task('now', { fn: () => Date.now() });
 export const version = task('version', { fn: () => 'first' });
 export const nightly = task('nightly', { fn: () => {} });
 export default nightly;
+`;
+
+const BUSY_JOBS = 2000;
+
+const busyTaskOf = (ledger: string): string => `
+import { appendFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { defineTasks } from 'skein/tasks';
+export const busy = defineTasks(import.meta.filename)('busy', {
+  fn: async () => {
+    appendFileSync(${JSON.stringify(ledger)}, '<');
+    await sleep(5);
+    appendFileSync(${JSON.stringify(ledger)}, '>');
+  },
+});
 `;
 
 scenario('the options of jobs', { size: 3 }, async (cluster, step) => {
@@ -76,19 +93,34 @@ scenario('the options of jobs', { size: 3 }, async (cluster, step) => {
     assert.match(cli('trigger add plain.yaml --waiting', 2), /applies only to tasks/);
   });
 
-  await step('queue cancel says when its count may include jobs that have started', async () => {
+  await step('queue cancel says how many jobs it has cancelled', async () => {
     cli('queue pause');
     await skein.trigger('version');
-    assert.match(
-      cli('queue cancel version'),
-      /^cancelled 1 waiting job .*\nThe task was not paused/,
-    );
-    cli('queue pause version');
-    await skein.trigger('version');
     assert.equal(cli('queue cancel version'), 'cancelled 1 waiting job of the task version\n');
-    cli('queue resume version');
     cli('queue resume');
   });
+
+  await step(
+    'queue cancel takes back the quick calls that have not begun, and stops none',
+    async () => {
+      const ledger = join(cwd, 'ledger');
+      writeFileSync(ledger, '');
+      writeFileSync(join(cwd, 'busy.ts'), busyTaskOf(ledger));
+      cli('trigger add busy.ts --all');
+      const ask = (verb: string) => node.ask('POST', `/api/v1/queue/tasks/busy:${verb}`);
+      await ask('pause');
+      await Promise.all(Array.from({ length: BUSY_JOBS }, () => skein.trigger('busy')));
+      await ask('resume');
+      const count = (mark: string): number => readFileSync(ledger, 'utf8').split(mark).length - 1;
+      await until('some jobs have run', () => count('>') > 100);
+      const { cancelled } = (await ask('cancel')).body as { cancelled: number };
+      const { states = {} } = await leader.get<RunListJson>('/api/v1/runs?name=busy&limit=1');
+      assert.equal(states.ready, undefined);
+      assert.ok(cancelled > 0);
+      await until('the begun jobs have ended', () => count('>') === BUSY_JOBS - cancelled);
+      assert.equal(count('<'), BUSY_JOBS - cancelled);
+    },
+  );
 
   await step('explains a file that needs a secret to load, and an unused schedule', async () => {
     assert.match(deploy(`${JOBS} new URL(process.env.DATABASE_URL);`, 2), /without secrets/);

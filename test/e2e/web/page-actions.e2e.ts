@@ -205,7 +205,8 @@ scenario('an operator acts on many jobs in the web UI', options, async (cluster,
     await until('more jobs have started', () => readFileSync(ledger).length > length + 50);
     await dialog.getByRole('button', { name: /^Cancel/ }).click();
     await page.getByText(/^Cancelled \d+ runs, and left \d+ that had started/).waitFor();
-    await awaitStates('busy', { ready: 0, executing: 0 });
+    assert.equal((await listOf('busy')).states!.ready ?? 0, 0);
+    await awaitStates('busy', { executing: 0 });
     const lines = readFileSync(ledger, 'utf8').trim().split('\n');
     const idsOf = (word: string): string[] =>
       lines.flatMap((line) => (line.startsWith(word) ? line.slice(word.length) : [])).toSorted();

@@ -113,10 +113,10 @@ test('every audited route commits its entry together with its write [full]', asy
   id = await submit();
   await check('POST /api/v1/runs:cancel', `runs.cancel ${id}`, { runs: ['latest'] });
   id = await submit();
-  const { asOf } = (await call(OWNER, 'GET /api/v1/runs?consistency=strong')).json<{
-    asOf: string;
+  const { selection } = (await call(OWNER, 'GET /api/v1/runs?consistency=strong')).json<{
+    selection: string;
   }>();
-  await check('POST /api/v1/runs:cancel', 'runs.cancel 1 run', { runs: [id], asOf });
+  await check('POST /api/v1/runs:cancel', 'runs.cancel 1 run', { runs: [id], selection });
   id = await submit();
   await check(`POST ${run}:cancel`, `runs.cancel ${id}`);
   await check(`POST ${run}:keep`, `runs.keep ${id}`);

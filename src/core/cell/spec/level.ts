@@ -31,7 +31,7 @@ export const featureLevels = {
   schedulesBesideJobs: 11,
   /** Triggers keep keys without `keep-keys`, and `cancelJobs` keeps those of stored jobs. */
   keysKeptByDefault: 11,
-  /** `cancelJobs` leaves a job that is claimed ahead, because its node may have started it. */
+  /** `cancelJobs` leaves a job that is claimed ahead, which may have started, and replies with a count. */
   queuedJobsSpared: 11,
   /** The command `cancelRuns` exists, and a `rerun` can have `keepsDueTime`. */
   selectedRuns: 11,

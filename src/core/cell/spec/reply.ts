@@ -57,6 +57,8 @@ export const replyShape = union({
   skipped: skippedReply,
   /** One reply for each job of a batch, in its order. */
   jobs: struct({ replies: list(jobReply, JOBS_PER_BATCH_MAX) }),
+  /** How many jobs a `cancelJobs` has cancelled. Below level 11, its reply is `ok`. */
+  cancelled: struct({ count }),
 });
 
 export type JobReply = Infer<typeof jobReply>;

@@ -36,9 +36,13 @@ import { prepareShownValues } from '../../../core/lib/values/shown-values.ts';
 import { filledModule } from '../../../core/cell/state/packs/contents.ts';
 import type { Solves } from '../../pins/predicted-packages.ts';
 import { pastClaim } from '../views/past-claim.ts';
-import { isCancelled } from '../../../core/cell/rules/backlog/cancel-runs.ts';
-import type { BulkAction } from '../../../core/text/run-states.ts';
-import { momentOfList, selectRuns, type RunSelection } from '../views/run-selection.ts';
+import { findWaitingRun, isCancelled } from '../../../core/cell/rules/backlog/cancel-runs.ts';
+import {
+  selectionOfList,
+  selectionOfPage,
+  selectRuns,
+  type SelectionRequest,
+} from '../views/run-selection.ts';
 
 const RUNS_LISTED_MAX = 10_000;
 
@@ -62,18 +66,17 @@ const dryRunArgument = fields<{ bytes: string; solves?: Solves }>({
 export const runQueries = {
   runs: query(fields<RunFilter>({}), runsListed),
   selectRuns: query(
-    fields<RunSelection & { action: BulkAction }>({
-      asOf: text,
-      filter: fields({}),
-      action: unchecked,
-    }),
-    (state, selection, { context, slice }) =>
-      selectRuns(state, selection, listTime(state, context), slice),
+    fields<SelectionRequest>({ selection: text, requestKey: text, action: unchecked }),
+    (state, request, { context, slice }) =>
+      selectRuns(state, request, listTime(state, context).now, slice),
   ),
-  /** Counts how many of the runs with these whole IDs have been cancelled. */
-  countCancelled: query(
-    listOf(text),
-    (state, ids) => ids.filter((id) => isCancelled(state, id)).length,
+  /** Says which of the runs with these whole IDs are cancelled, and which have not started since. */
+  cancelProgress: query(
+    fields<{ runs: readonly string[]; since: number }>({ runs: listOf(text), since: unchecked }),
+    (state, { runs, since }) => ({
+      cancelled: runs.filter((id) => isCancelled(state, id)).length,
+      waiting: runs.filter((id) => findWaitingRun(state, id, since) !== undefined),
+    }),
   ),
   resolve: runQuery((state, run) => ({
     number: run.number,
@@ -203,9 +206,11 @@ function* runsListed(
 ) {
   if (list !== undefined) {
     const time = listTime(state, context);
-    const asOf = momentOfList(state, time);
     const found = yield* listWithJobs(state, list, time, slice);
-    return found instanceof SkeinError ? found : { ...found, asOf: asOf(found.count) };
+    if (found instanceof SkeinError) return found;
+    if (list.selectsAll === true && list.state !== undefined)
+      return { ...found, ...(yield* selectionOfList(state, list, list.state, time, slice)) };
+    return { ...found, selection: selectionOfPage(state, found.runs) };
   }
   const bound =
     typeof limit === 'number' && limit > 0 ? Math.min(limit, RUNS_LISTED_MAX) : RUNS_LISTED_MAX;

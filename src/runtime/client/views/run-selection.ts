@@ -1,37 +1,42 @@
-/** Finds the runs that a list has counted, so that an action touches no others. */
-import { runsNewestFirst } from '../../../core/cell/state/accessors.ts';
+/**
+ * A selection names the runs that a list has counted, one by one, so that an action on it can reach
+ * no other run. The client holds it, so it outlasts the node that made it.
+ *
+ * Its text is `CELL_TIME`, followed by `_STATE_GAPS` for each state. GAPS are the differences between
+ * ascending run numbers in base 36, each with a dot after it. A gap of 1 is only the dot.
+ */
+import { isCancelled } from '../../../core/cell/rules/backlog/cancel-runs.ts';
+import { supports } from '../../../core/cell/spec/level.ts';
+import { findRun, findStoredJob } from '../../../core/cell/state/accessors.ts';
 import { publicIdOf } from '../../../core/cell/state/lineage/lineage.ts';
 import { isWanted } from '../../../core/cell/state/requests/duplicates.ts';
-import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
-import { dueAt, isDelay } from '../../../core/cell/waits/status.ts';
+import type { CellState } from '../../../core/cell/state/state.ts';
+import type { RunNumber } from '../../../core/lib/ids.ts';
 import type { Slice } from '../../../core/lib/slice.ts';
 import {
   bulkActionOf,
   isActiveState,
+  runStates,
+  shownState,
   type BulkAction,
   type RunState,
 } from '../../../core/text/run-states.ts';
 import { SkeinError } from '../../../errors.ts';
-import type { RunListOptions } from '../../api.ts';
-import { isDue, matchingJobs, type ListTime } from './listed-jobs.ts';
+import type { RunListOptions, RunSummary } from '../../api.ts';
+import { matchingJobs, type ListTime } from './listed-jobs.ts';
 import { filterOf, recordReader } from './run-list.ts';
-import { supports } from '../../../core/cell/spec/level.ts';
-import { lastNumber } from '../../../core/cell/state/lineage/run-numbers.ts';
+import { stateOfRun } from './run-state.ts';
+import { statusOfRun } from './views.ts';
 
 /** Deriving the ID of a run costs this many `Slice` steps. */
 const ID_STEPS = 10;
+const GAP_RADIX = 36;
 
-export type RunFilter = Pick<
-  RunListOptions,
-  'state' | 'name' | 'find' | 'findGit' | 'trigger' | 'submittedMin'
->;
-
-/** The runs of a list that a user has confirmed. */
+/** The runs that a user has confirmed. */
 export interface RunSelection {
-  /** The `asOf` of the list. */
-  readonly asOf: string;
-  readonly filter: RunFilter;
-  /** Narrows the selection to the runs with these whole IDs. */
+  /** The `selection` of a list. */
+  readonly selection: string;
+  /** Narrows it to the runs with these whole IDs. */
   readonly runs?: readonly string[];
 }
 
@@ -40,40 +45,103 @@ export interface SelectedRuns {
   /** The runs that may be executing a module. */
   readonly active: readonly string[];
   readonly idle: readonly string[];
+  /** How many of the others are cancelled already, or were rerun with the given request key. */
+  readonly done: number;
   /** The log time up to which the list knew what has started. */
   readonly countedAt: number;
-  /** How many runs the user has confirmed. Those that are not selected have changed since. */
+  /** How many runs the user has confirmed. The rest of them have changed since. */
   readonly confirmed: number;
 }
 
-/** What `asOf` encodes. Run numbers, and so these moments, are valid only within one cell. */
-interface Moment extends ListTime {
-  readonly cell: string;
-  readonly numberMax: number;
-  /** The log time of the last applied entry, which can be well before `now`. */
-  readonly appliedAt: number;
-  readonly count: number;
+/** A run with the state in which it was listed. */
+interface Listed {
+  readonly number: RunNumber;
+  readonly was: RunState;
 }
 
-/** Call this before the list is made, and its result with the list's count. */
-export function momentOfList(state: CellState, { now, wall }: ListTime): (count: number) => string {
-  const fields = [state.cellId, lastNumber(state), ...[state.now, now, wall].map(Math.ceil)];
-  return (count) => [...fields, count].join('_');
+export function selectionOfPage(state: CellState, runs: readonly RunSummary[]): string {
+  const listed = runs.flatMap((run) => {
+    const was = shownState(run);
+    const found =
+      bulkActionOf[was] && (findRun(state, run.runId) ?? findStoredJob(state, run.runId));
+    return found ? { number: found.number, was } : [];
+  });
+  return formatSelection(state.cellId, state.now, listed);
 }
 
-function parseMoment(asOf: string): Moment | undefined {
-  const [, cell, numbers] = /^(.+)((?:_\d{1,15}){5})$/.exec(asOf) ?? [];
-  if (cell === undefined || numbers === undefined) return undefined;
-  const [, numberMax = 0, appliedAt = 0, now = 0, wall = 0, count = 0] = numbers
-    .split('_')
-    .map(Number);
-  return { cell, numberMax, appliedAt, now, wall, count };
+/** Selects the runs on all pages of a list, which must be filtered by the state `was`. */
+export function* selectionOfList(
+  state: CellState,
+  options: RunListOptions,
+  was: RunState,
+  time: ListTime,
+  slice: Slice,
+): Generator<undefined, { readonly selection: string; readonly count: number }> {
+  const countedAt = state.now;
+  const jobs = yield* matchingJobs(state, options, time, slice);
+  // A job that was promoted during the search is found twice.
+  const numbers = new Set(jobs.map(({ number }) => number));
+  const reader = recordReader(state, time.now);
+  const fits = filterOf(options, reader);
+  for (const run of state.runs.values()) {
+    const { phase = run.phase, status = statusOfRun(run.phase) } = options;
+    if (phase !== run.phase || status !== statusOfRun(run.phase)) continue;
+    if (reader.stateOf(run) === was && fits(run, run.spec.name)) numbers.add(run.number);
+  }
+  const listed = Array.from(numbers, (number) => ({ number, was }));
+  return { selection: formatSelection(state.cellId, countedAt, listed), count: numbers.size };
 }
 
+function formatSelection(cell: string, countedAt: number, listed: readonly Listed[]): string {
+  const groups = Array.from(
+    Map.groupBy(listed, ({ was }) => was),
+    ([was, runs]) => {
+      const numbers = runs.map(({ number }) => number).sort((a, b) => a - b);
+      const gaps = numbers.map((number, at) => number - (numbers[at - 1] ?? 0));
+      return `${was}_${gaps.map((gap) => (gap === 1 ? '' : gap.toString(GAP_RADIX))).join('.')}.`;
+    },
+  );
+  return [cell, Math.ceil(countedAt), ...groups].join('_');
+}
+
+function parseSelection(
+  text: string,
+): { readonly cell: string; readonly countedAt: number; readonly listed: Listed[] } | undefined {
+  const [cell = '', time = '', ...groups] = text.split('_');
+  if (!/^[1-9]\d{0,14}$/.test(time) || groups.length % 2 !== 0) return undefined;
+  const listed: Listed[] = [];
+  for (let at = 0; at < groups.length; at += 2) {
+    const was = runStates.find((one) => one === groups[at]);
+    const gaps = groups[at + 1]!.split('.');
+    if (was === undefined || gaps.pop() !== '') return undefined;
+    let number = 0;
+    for (const gap of gaps) {
+      if (!/^(?:[1-9a-z][\da-z]{0,8})?$/.test(gap)) return undefined;
+      number += gap === '' ? 1 : Number.parseInt(gap, GAP_RADIX);
+      listed.push({ number, was });
+    }
+  }
+  return { cell, countedAt: Number(time), listed };
+}
+
+/** The request key of one run's write, within a request about many runs. */
+export function requestKeyOfRun(requestKey: string, run: string): string {
+  return `${requestKey}.${run}`;
+}
+
+export interface SelectionRequest extends RunSelection {
+  readonly action: BulkAction;
+  readonly requestKey: string;
+}
+
+/**
+ * Returns the runs of a selection that the action still applies to.
+ * @param now The current log time in Unix milliseconds.
+ */
 export function* selectRuns(
   state: CellState,
-  { action, asOf, filter, runs }: RunSelection & { readonly action: BulkAction },
-  time: ListTime,
+  { action, requestKey, selection, runs }: SelectionRequest,
+  now: number,
   slice: Slice,
 ): Generator<undefined, SelectedRuns | SkeinError> {
   if (!supports(state.level, 'selectedRuns'))
@@ -81,57 +149,40 @@ export function* selectRuns(
       'VERSION_MISMATCH',
       'acting on a list of runs requires all nodes to be upgraded',
     );
-  const moment = parseMoment(asOf);
-  if (moment === undefined)
-    return new SkeinError('REQUEST_INVALID', '`asOf` must be the `asOf` of a list of runs');
-  if (moment.cell !== state.cellId) return outdated('the cluster has split or merged');
-  const options = { ...filter, limit: 0 };
-  const jobs = action === 'cancel' ? yield* matchingJobs(state, options, time, slice) : [];
-  const reader = recordReader(state, time.now);
-  const fits = filterOf(filter, reader);
-  const found = jobs
-    .filter((job) => isDue(job, time.wall) === isDue(job, moment.wall))
-    .map(({ number }) => ({ number, isActive: false }));
-  for (const run of runsNewestFirst(state)) {
-    const own = reader.stateOf(run);
-    if (bulkActionOf[own] !== action || own !== (filter.state ?? own)) continue;
-    // A second cancel would stop the clean-up of the first.
-    if (action === 'cancel' && !isWanted(run)) continue;
-    if (fits(run, run.spec.name) && hadState(run, own, moment))
-      found.push({ number: run.number, isActive: isActiveState(own) });
-  }
-  // A job that was promoted during the search is found twice.
-  const counted = new Map(found.map(({ number, isActive }) => [number, isActive]));
+  const parsed = parseSelection(selection);
+  if (parsed === undefined)
+    return new SkeinError('REQUEST_INVALID', '`selection` must be that of a list of runs');
+  const { cell, countedAt, listed } = parsed;
+  // Run numbers are valid only within one cell.
+  if (cell !== state.cellId)
+    return new SkeinError(
+      'REQUEST_INVALID',
+      'the cluster has split or merged since the runs were counted; list them again',
+    );
   const named = runs && new Set(runs);
   const [active, idle]: [string[], string[]] = [[], []];
-  for (const number of [...counted.keys()].sort((a, b) => b - a)) {
-    if (number > moment.numberMax) continue;
-    const runId = publicIdOf(state, number);
-    if (named?.has(runId) !== false) (counted.get(number) ? active : idle).push(runId);
+  let done = 0;
+  for (const { number, was } of listed.sort((a, b) => b.number - a.number)) {
     if (slice.spent(ID_STEPS)) yield undefined;
+    const runId = publicIdOf(state, number);
+    if (bulkActionOf[was] !== action || named?.has(runId) === false) continue;
+    if (isUnchanged(state, { number, was }, now)) (isActiveState(was) ? active : idle).push(runId);
+    else if (action === 'cancel') done += Number(isCancelled(state, runId));
+    else done += Number(state.requests.has(requestKeyOfRun(requestKey, runId)));
   }
-  const confirmed = named?.size ?? moment.count;
-  if (active.length + idle.length > confirmed)
-    return outdated('more runs have come to match the filter');
-  return { active, idle, countedAt: moment.appliedAt, confirmed };
+  return { active, idle, done, countedAt, confirmed: named?.size ?? listed.length };
 }
 
-/** Whether a run had entered its current state when the list was made. */
-function hadState(run: RunRecord, own: RunState, { appliedAt, now }: Moment): boolean {
-  if (bulkActionOf[own] === 'rerun') return run.finishedAt <= appliedAt;
-  if (own === 'running') return run.startedAt <= appliedAt;
-  if (own === 'paused') return (run.paused?.at ?? 0) <= appliedAt;
-  const modules = run.modules.filter((module) => !isDelay(module));
-  if (own === 'executing')
-    return modules.some(({ startedAt }) => startedAt > 0 && startedAt <= appliedAt);
-  if (own === 'ready' && (dueAt(run) > now || modules.some(({ notBefore }) => notBefore > now)))
-    return false;
-  return modules.every(({ startedAt }) => startedAt <= appliedAt);
+/** A delayed job that has fallen due counts as unchanged, because it is still waiting. */
+function isUnchanged(state: CellState, { number, was }: Listed, now: number): boolean {
+  const run = state.runs.get(number);
+  if (run === undefined) return isWaitingJob(was) && state.backlog.get(number) !== undefined;
+  // A second cancel would stop the clean-up of the first.
+  if (bulkActionOf[was] === 'cancel' && !isWanted(run)) return false;
+  const own = stateOfRun(state, run, now);
+  return own === was || (isWaitingJob(own) && isWaitingJob(was));
 }
 
-function outdated(why: string): SkeinError {
-  return new SkeinError(
-    'REQUEST_INVALID',
-    `${why} since the runs were counted, so nothing was changed; list them again`,
-  );
+function isWaitingJob(state: RunState): boolean {
+  return state === 'ready' || state === 'delayed';
 }

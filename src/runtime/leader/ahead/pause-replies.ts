@@ -1,7 +1,8 @@
 /**
- * Delays the reply to a pause or a drain until the nodes have returned the queued claims that it
- * covers. After the reply, a module that is not running will not start.
+ * Delays the reply to a pause, a drain or a cancel of waiting runs until the nodes have returned the
+ * queued claims that it covers. After the reply, a module that is not running will not start.
  */
+import { sparedClaims } from '../../../core/cell/rules/backlog/cancel-runs.ts';
 import type { Command } from '../../../core/cell/spec/types.ts';
 import { isQueued } from '../../../core/cell/state/scheduling/queued-ahead.ts';
 import type { CellState, ModuleRecord } from '../../../core/cell/state/state.ts';
@@ -49,6 +50,7 @@ export class PauseReplies {
 }
 
 function recalledBy(state: CellState, command: Command): ModuleRecord[] {
+  if (command.type === 'cancelRuns') return sparedClaims(state, command);
   const isCovered = coverageOf(command);
   if (isCovered === undefined) return [];
   return [...state.sessions.values()].flatMap(({ claims }) =>

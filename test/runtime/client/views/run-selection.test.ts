@@ -5,18 +5,20 @@ import { jobOptionDigest } from '../../../../src/core/cell/spec/job-settings.ts'
 import { runToCompletion } from '../../../../src/core/lib/slice.ts';
 import { shownState, type BulkAction } from '../../../../src/core/text/run-states.ts';
 import { SkeinError } from '../../../../src/errors.ts';
-import type { RunList } from '../../../../src/runtime/api.ts';
+import type { RunList, RunListOptions } from '../../../../src/runtime/api.ts';
 import { runQueries } from '../../../../src/runtime/client/queries/runs.ts';
 import {
   selectRuns,
-  type RunFilter,
   type SelectedRuns,
+  type SelectionRequest,
 } from '../../../../src/runtime/client/views/run-selection.ts';
 import { queueCounts } from '../../../../src/runtime/client/views/task-counts.ts';
 import { BacklogCell, taskRun } from '../../../core/cell/support/backlog-cell.ts';
 import { failed } from '../../../core/cell/support/cells.ts';
 import { isWhole } from '../../../core/cell/support/halves.ts';
 import { requestKeyFor } from '../../../../src/tasks/client/options.ts';
+
+type RunFilter = Partial<RunListOptions>;
 
 const HOUR_MS = 3_600_000;
 const AS_RUN = { storeFrom: 9000 };
@@ -31,18 +33,23 @@ function listed({ state, now }: BacklogCell, filter: RunFilter = {}): RunList {
 
 /** Counts the runs now, and returns the function that selects them later. */
 function counted(cell: BacklogCell, action: BulkAction, filter: RunFilter) {
-  const asOf = listed(cell, filter).asOf!;
-  return (later = cell): SelectedRuns | SkeinError => {
-    const time = { now: later.now, wall: later.now };
-    return runToCompletion((slice) =>
-      selectRuns(later.state, { action, asOf, filter }, time, slice),
-    );
-  };
+  const { selection } = listed(cell, { limit: 1, selectsAll: true, ...filter });
+  return (later = cell): SelectedRuns | SkeinError =>
+    selected(later, { action, selection: selection! });
 }
 
-function idleOf(selected: SelectedRuns | SkeinError): readonly string[] {
-  if (selected instanceof SkeinError) throw selected;
-  return selected.idle;
+function selected(
+  { state, now }: BacklogCell,
+  request: Omit<SelectionRequest, 'requestKey'>,
+): SelectedRuns | SkeinError {
+  return runToCompletion((slice) =>
+    selectRuns(state, { ...request, requestKey: 'key' }, now, slice),
+  );
+}
+
+function idleOf(runs: SelectedRuns | SkeinError): readonly string[] {
+  if (runs instanceof SkeinError) throw runs;
+  return runs.idle;
 }
 
 function rerun(cell: BacklogCell, run: number, keepsDueTime = false): number {
@@ -130,14 +137,64 @@ test('selects no job that was accepted, fell due or failed after the count', () 
   assert.deepEqual(idleOf(failures()), [early.runId]);
 });
 
-test('refuses a count of another cell, or one that is too low', () => {
+function setPaused(cell: BacklogCell, run: number, on: boolean): void {
+  cell.apply({ type: 'runPause', run, on, reason: '' });
+}
+
+test('selects no job that was resumed after the count, although a counted one has left', () => {
   const cell = new BacklogCell();
-  const { run } = cell.start(AS_RUN);
-  cell.apply({ type: 'runPause', run, on: true, reason: '' });
+  const [resumed, leaving, ready] = [cell.start(AS_RUN), cell.start(AS_RUN), cell.start(AS_RUN)];
+  setPaused(cell, resumed.run, true);
+  const select = counted(cell, 'cancel', { state: 'ready' });
+  cell.finish(leaving.run);
+  setPaused(cell, resumed.run, false);
+  assert.deepEqual(idleOf(select()), [ready.runId]);
+});
+
+test('selects no failure whose rerun was cancelled after the count', () => {
+  const cell = new BacklogCell();
+  const [again, leaving] = [cell.start(), cell.start()];
+  for (const { run } of [again, leaving]) cell.finish(run, failed());
+  const repair = rerun(cell, again.run);
+  const select = counted(cell, 'rerun', { state: 'failed' });
+  rerun(cell, leaving.run);
+  cell.apply({ type: 'cancel', run: repair, reason: '' });
+  assert.equal(listed(cell, { state: 'failed' }).count, 1);
+  assert.deepEqual(idleOf(select()), []);
+});
+
+test('selects no job that has started in the millisecond of the count', () => {
+  const cell = new BacklogCell();
+  const [leaving, starting] = [cell.start(AS_RUN), cell.start(AS_RUN)];
+  cell.claim(leaving.run, 0, cell.session);
+  const select = counted(cell, 'cancel', { state: 'executing' });
+  cell.apply({ type: 'cancel', run: leaving.run, reason: '' });
+  cell.claim(starting.run, 0, cell.session);
+  assert.deepEqual((select() as SelectedRuns).active, []);
+});
+
+test('a page selects only its own rows, each in the state that it showed', () => {
+  const cell = new BacklogCell();
+  const unlisted = cell.start(AS_RUN);
+  const [started, due] = [cell.start(AS_RUN), cell.start({ delayMs: 10 })];
+  const selection = listed(cell, { limit: 2 }).selection!;
+  cell.claim(started.run, 0, cell.session);
+  cell.now += 20;
+  const runs = [unlisted, started, due].map(({ runId }) => runId);
+  const found = selected(cell, { action: 'cancel', selection, runs });
+  assert.deepEqual([idleOf(found), (found as SelectedRuns).active], [[due.runId], []]);
+  assert.deepEqual(idleOf(selected(cell, { action: 'cancel', selection, runs: [] })), []);
+  assert.deepEqual(idleOf(selected(cell, { action: 'rerun', selection })), []);
+});
+
+test('refuses the selection of another cell, and a damaged one', () => {
+  const cell = new BacklogCell();
+  cell.start();
+  const whole = listed(cell).selection!;
+  for (const selection of ['', whole.slice(0, -1), `${whole}0.`, `${whole}_ready`, `${whole}_x_.`])
+    assert.throws(() => idleOf(selected(cell, { action: 'cancel', selection })), /must be that of/);
   const select = counted(cell, 'cancel', { state: 'ready' });
   assert.throws(() => idleOf(select(cell.split('other' as never))), /split or merged/);
-  cell.apply({ type: 'runPause', run, on: false, reason: '' });
-  assert.throws(() => idleOf(select()), /more runs have come to match/);
 });
 
 test('the reducer spares a job that has started since the count, or is claimed ahead', () => {

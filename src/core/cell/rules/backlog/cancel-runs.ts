@@ -10,7 +10,14 @@ import { requestKeyOf } from '../../state/backlog/backlog.ts';
 import type { JobCancel } from '../../state/backlog/kept-keys.ts';
 import { clip } from '../../state/mutate.ts';
 import { isWanted } from '../../state/requests/duplicates.ts';
-import { countOf, isRunFinal, type CellState, type RunRecord } from '../../state/state.ts';
+import { isQueued, isRunning } from '../../state/scheduling/queued-ahead.ts';
+import {
+  countOf,
+  isRunFinal,
+  type CellState,
+  type ModuleRecord,
+  type RunRecord,
+} from '../../state/state.ts';
 import { getOrCreate } from '../../../lib/collections/get-or-create.ts';
 import { isDelay } from '../../waits/status.ts';
 import { runRules } from '../requests/runs.ts';
@@ -39,18 +46,31 @@ export function cancelRuns(state: CellState, command: CommandOf<'cancelRuns'>): 
     if (job !== undefined) promoteRequest(state, requestKeyOf(job), events);
     const run = findRun(state, id);
     if (run === undefined || !isWanted(run)) continue;
-    if (idleSince > 0 && hasStarted(run, idleSince)) continue;
+    // A module that is claimed ahead may have started, which the log learns only later.
+    if (idleSince > 0 && (countOf(run, 'claimed') > 0 || hasStarted(run, idleSince))) continue;
     events.push(...runRules.cancel(state, { type: 'cancel', now, run: run.number, reason }).events);
   }
   return { reply: ok, events };
 }
 
-/** A module that is claimed ahead counts, because the log learns of its start only later. */
-function hasStarted(run: RunRecord, since: number): boolean {
-  return (
-    countOf(run, 'claimed') > 0 ||
-    run.modules.some((module) => module.startedAt > since && !isDelay(module))
+function hasStarted({ modules }: RunRecord, since: number): boolean {
+  return modules.some(
+    (module) => isRunning(module) || (module.startedAt > since && !isDelay(module)),
   );
+}
+
+/** Returns the run with a whole ID, if it is not cancelled and no start since a log time is known. */
+export function findWaitingRun(state: CellState, id: string, since: number): RunRecord | undefined {
+  const run = findRun(state, id);
+  return run !== undefined && isWanted(run) && !hasStarted(run, since) ? run : undefined;
+}
+
+/** Returns the queued claims that have kept an applied command from cancelling their runs. */
+export function sparedClaims(
+  state: CellState,
+  { runs, idleSince }: CommandOf<'cancelRuns'>,
+): ModuleRecord[] {
+  return runs.flatMap((id) => findWaitingRun(state, id, idleSince)?.modules.filter(isQueued) ?? []);
 }
 
 /** Whether the run or stored job with a whole ID is cancelled, or is cleaning up after its cancel. */

@@ -49,10 +49,12 @@ export function cancelJobs(state: CellState, command: CommandOf<'cancelJobs'>): 
   for (const job of promoted.slice(0, RUNS_PER_ENTRY))
     promoteRequest(state, requestKeyOf(job), events);
   // The runs go last, because the leader would refill their window from the stored jobs.
-  if (dropped.length < STORED_PER_ENTRY)
-    for (const { number: run } of waitingRunsOf(state, command).slice(0, RUNS_PER_ENTRY))
-      events.push(...runRules.cancel(state, { type: 'cancel', now, run, reason }).events);
-  return { reply: ok, events };
+  const runs =
+    dropped.length < STORED_PER_ENTRY ? waitingRunsOf(state, command).slice(0, RUNS_PER_ENTRY) : [];
+  for (const { number: run } of runs)
+    events.push(...runRules.cancel(state, { type: 'cancel', now, run, reason }).events);
+  if (!supports(state.level, 'queuedJobsSpared')) return { reply: ok, events };
+  return { reply: { type: 'cancelled', count: dropped.length + runs.length }, events };
 }
 
 /** Keeps a job's key and IDs for as long as its cancelled run would stay by default. */
@@ -104,16 +106,22 @@ function storedJobsOf(
   return found;
 }
 
-function waitingRunsOf(
-  { runs, level }: CellState,
+function waitingRunsOf(state: CellState, selection: JobSelection): RunRecord[] {
+  const runs = unstartedRunsOf(state, selection);
+  const sparesQueued = supports(state.level, 'queuedJobsSpared');
+  return sparesQueued ? runs.filter((run) => countOf(run, 'claimed') === 0) : runs;
+}
+
+/** Returns the jobs that are not executing as far as the log knows, apart from the stored ones. */
+export function unstartedRunsOf(
+  { runs }: CellState,
   { task, acceptedBy }: JobSelection,
 ): RunRecord[] {
-  const sparesQueued = supports(level, 'queuedJobsSpared');
   return [...runs.values()].filter(
     (run) =>
       isWanted(run) &&
       run.submittedAt <= acceptedBy &&
-      countOf(run, 'claimed') === (sparesQueued ? 0 : queuedCount(run)) &&
+      countOf(run, 'claimed') === queuedCount(run) &&
       taskOfJob(run) === task,
   );
 }
