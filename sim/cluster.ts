@@ -16,6 +16,7 @@ import type { Notifier } from '../src/ports/notifier.ts';
 import type { Repositories } from '../src/ports/repositories.ts';
 import { decodeBeacon } from '../src/protocol/bulk-codec.ts';
 import type { Beacon } from '../src/protocol/messages.ts';
+import { OVERLOAD_KEY } from '../src/records/fence-timeout.ts';
 import type { StorageTuning, Takeover, Timing } from '../src/runtime/init.ts';
 import type { Proposals } from '../src/runtime/member/proposals.ts';
 import { KNOWN_CELL_FILE } from '../src/runtime/cluster/known-cell.ts';
@@ -136,7 +137,7 @@ export class Cluster {
   onFatal: ((node: SimNode) => void) | undefined;
   readonly unsynced = { kept: 0, torn: 0, lost: 0 };
   boots = 0;
-  /** The longest fence timeout that the workload has asked for. */
+  /** The longest fence timeout that the workload or an overloaded leader has asked for. */
   longestFenceMs = 0;
   /**
    * Number of new cells that nodes bootstrapped, either because they had no previous cell or
@@ -196,6 +197,12 @@ export class Cluster {
     this.checkers.watch(this.restoredEffects);
     this.ledger.watchers.push(restarts, this.restoredEffects);
     this.checkers.watch(new ReachabilityChecker(this));
+    this.checkers.watch({
+      applied: ({ command }) => {
+        if (command?.type === 'put' && command.key === OVERLOAD_KEY)
+          this.longestFenceMs = Math.max(this.longestFenceMs, 2.5 * init.timing.selfFenceMs);
+      },
+    });
     this.receivers.onArrival = (arrival) => this.checkers.notifications.arrived(arrival);
     this.network.onSend = (from, to, channel, bytes) => {
       this.checkers.levels.sent(this.#byId.get(from)!, this.#byId.get(to)!, channel, bytes);

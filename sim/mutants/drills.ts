@@ -23,6 +23,7 @@ import { fenceTimeout } from '../scenarios/stalls/fence-timeout.ts';
 import { loneStalls } from '../scenarios/stalls/lone-stalls.ts';
 import { minorityPolls } from '../scenarios/stalls/minority-polls.ts';
 import { burstOnSlowCpus } from '../scenarios/stalls/burst-on-slow-cpus.ts';
+import { lateTurns } from '../scenarios/stalls/late-turns.ts';
 import { slowElections } from '../scenarios/stalls/slow-elections.ts';
 import { stallAfterGrowth } from '../scenarios/stalls/stall-after-growth.ts';
 
@@ -46,6 +47,7 @@ export const drills = {
   stallAfterGrowth,
   slowElections,
   burstOnSlowCpus,
+  lateTurns,
   minorityPolls,
   fenceTimeout,
   fenceTimeoutApart,

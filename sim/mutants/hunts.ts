@@ -168,6 +168,7 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'sole-voter-fences', invariants: ['S193'], drill: 'loneStalls', seed: '1' },
   { mutant: 'sole-voter-lease-kept', invariants: ['S20'], drill: 'stallAfterGrowth', seed: '1' },
   { mutant: 'starts-unlimited', invariants: ['L9'], drill: 'burstOnSlowCpus', seed: '1' },
+  { mutant: 'impatient', invariants: ['L10'], drill: 'lateTurns', seed: '1' },
   { mutant: 'tasks-share-a-lane', invariants: ['L9'], drill: 'burstOnSlowCpus', seed: '1' },
   { mutant: 'election-fences', invariants: ['S193'], drill: 'slowElections', seed: '1' },
   { mutant: 'any-voter-extends', invariants: ['S20'], drill: 'minorityPolls', seed: '1' },

@@ -244,6 +244,7 @@ import { fenceTimeout } from './stalls/fence-timeout.ts';
 import { loneStalls } from './stalls/lone-stalls.ts';
 import { minorityPolls } from './stalls/minority-polls.ts';
 import { burstOnSlowCpus } from './stalls/burst-on-slow-cpus.ts';
+import { lateTurns } from './stalls/late-turns.ts';
 import { slowElections } from './stalls/slow-elections.ts';
 import { stallAfterGrowth } from './stalls/stall-after-growth.ts';
 import { crashingModule } from './scheduling/crashing-module.ts';
@@ -320,6 +321,7 @@ export const scenarios: readonly Scenario[] = [
   stallAfterGrowth,
   slowElections,
   burstOnSlowCpus,
+  lateTurns,
   minorityPolls,
   fenceTimeout,
   fenceTimeoutApart,

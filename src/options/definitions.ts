@@ -411,7 +411,8 @@ const optionDefinitions = [
     value: 'DURATION',
     group: 'Cluster',
     fallback: '1s with the default profile',
-    meaning: 'Elect a new leader once the leader has been silent for this long.',
+    meaning:
+      'Elect a new leader once the leader has been silent for this long. A node that is short of CPU waits for the longest time that its profile allows.',
   },
   {
     flag: 'node-timeout',

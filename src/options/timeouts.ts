@@ -4,6 +4,7 @@
  * `plannerLeaseMs`) therefore stay as the profile sets them, and no timeout may undercut them.
  */
 import { SkeinError } from '../errors.ts';
+import { longestElectionMs } from '../runtime/cluster/patience.ts';
 import type { Timing } from '../runtime/init.ts';
 import type { OptionFlag } from './definitions.ts';
 import type { ReadOption } from './elastic.ts';
@@ -26,7 +27,7 @@ function timeoutsOf(profile: Timing): readonly Timeout[] {
       flag: 'election-timeout',
       field: 'electionMs',
       min: [profile.electionMs, 'two nodes could act as the leader at once'],
-      max: [profile.selfFenceMs / 2, 'an election could stop running exclusive modules'],
+      max: [longestElectionMs(profile), 'an election could stop running exclusive modules'],
     },
     {
       flag: 'node-timeout',

@@ -3,6 +3,8 @@ import { struct, whole } from './shape.ts';
 
 /** The only key in the `fenceTimeout` table. */
 export const FENCE_TIMEOUT_KEY = 'timeout';
+/** The key in `fenceGrants` under which a leader that is short of CPU requests longer leases. */
+export const OVERLOAD_KEY = 'overload';
 /** The longest fence timeout. A lost node's session ends well before the node is forgotten. */
 export const FENCE_TIMEOUT_MS_MAX = 300_000;
 /** The maximum number of cells whose leases are remembered. Their rows last only for one timeout. */

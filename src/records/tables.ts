@@ -49,7 +49,7 @@ import {
   retentionOverride,
   retentionSettings,
 } from './retention.ts';
-import { FENCE_GRANTS_MAX, FENCE_TIMEOUT_KEY, fenceTime } from './fence-timeout.ts';
+import { FENCE_GRANTS_MAX, FENCE_TIMEOUT_KEY, OVERLOAD_KEY, fenceTime } from './fence-timeout.ts';
 
 export interface TableDefinition {
   /**
@@ -446,7 +446,7 @@ export const tables = {
   /** Only the leader writes these rows (`runtime/fencing/fence-grants.ts`). */
   fenceGrants: {
     kind: 'object',
-    key: 'cell id',
+    key: `cell id, or the word "${OVERLOAD_KEY}"`,
     value: fenceTime,
     keysMax: FENCE_GRANTS_MAX,
     isSetting: true,

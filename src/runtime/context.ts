@@ -14,6 +14,7 @@ import { FULL_MESH, type Connections } from './cluster/connections.ts';
 import { IncompatiblePeers } from './cluster/incompatible-peers.ts';
 import { KeyWait } from './cluster/key-wait.ts';
 import { MergeReports } from './cluster/merge-reports.ts';
+import { Patience } from './cluster/patience.ts';
 import { IncomingMerges } from './forks/incoming-merges.ts';
 import type { NodePorts, NodeRuntimeInit, Timing } from './init.ts';
 import { LargeMessages } from './large-messages.ts';
@@ -44,6 +45,8 @@ export class NodeContext {
   readonly startedAt: number;
   /** The node's current conditions, as shown to operators. */
   readonly troubles: NodeConditions;
+  /** Knows whether this node is short of CPU. `SuspendWatch` feeds it. */
+  readonly patience: Patience;
   /** Sends potentially large payloads on the work channel. */
   readonly paced: PacedSender = new PacedSender(this);
   readonly largeMessages: LargeMessages = new LargeMessages(this);
@@ -77,6 +80,7 @@ export class NodeContext {
     this.init = init;
     this.ports = init.ports;
     this.timing = init.timing;
+    this.patience = new Patience(init.timing);
     this.self = init.ports.transport.self;
     this.bootId = init.ports.transport.bootId;
     this.capabilities = init.capabilities;

@@ -35,6 +35,7 @@ export type RuntimeMutant =
   | 'sole-voter-lease-kept'
   | 'election-fences'
   | 'starts-unlimited'
+  | 'impatient'
   | 'tasks-share-a-lane'
   | 'any-voter-extends'
   | 'fence-timeout-not-awaited'

@@ -581,6 +581,7 @@ export class NodeRuntime {
       },
       blocked: () => this.host.blocked(),
       lagging: () => this.host.autopilot?.handOver(),
+      patience: (electionMs) => this.replica?.setPatience(electionMs),
     });
   }
 

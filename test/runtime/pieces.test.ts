@@ -233,6 +233,7 @@ test('SuspendWatch: reports a blocked process, but ignores pauses shorter than a
     blocked: () => told.push('blocked'),
     lagging: () => undefined,
     clockSet: () => undefined,
+    patience: () => undefined,
   }).start();
   fake.pass(10_000);
   const pause = (ms: number): void => {
@@ -243,9 +244,35 @@ test('SuspendWatch: reports a blocked process, but ignores pauses shorter than a
   };
   pause(fake.context.timing.electionMs * 0.9);
   assert.deepEqual(told, []);
-  pause(2000);
+  fake.pass(5000);
+  pause(1200);
   assert.deepEqual(told, ['blocked']);
   assert.match(fake.notes[0]!.message, /was blocked for/);
+});
+
+test('SuspendWatch: doubles the election timeout from the second late tick until ten calm seconds', () => {
+  const fake = new FakeContext();
+  const { electionMs, selfFenceMs } = fake.context.timing;
+  let patienceMs = 0;
+  new SuspendWatch(fake.context, {
+    suspended: () => assert.fail('suspended'),
+    blocked: () => assert.fail('blocked'),
+    lagging: () => undefined,
+    clockSet: () => undefined,
+    patience: (ms) => (patienceMs = ms),
+  }).start();
+  const afterPause = (pauseMs: number, calmMs: number): number => {
+    fake.process.pause();
+    fake.pass(pauseMs);
+    fake.process.resume();
+    fake.pass(calmMs);
+    return patienceMs;
+  };
+  assert.equal(afterPause(300, 6000), electionMs);
+  assert.equal(afterPause(300, 1000), electionMs);
+  assert.equal(afterPause(300, 1000), selfFenceMs / 2);
+  assert.equal(afterPause(1.4 * electionMs, 9000), selfFenceMs / 2);
+  assert.equal(afterPause(0, 2000), electionMs);
 });
 
 test('SuspendWatch: reports a system suspend only once', () => {
@@ -256,6 +283,7 @@ test('SuspendWatch: reports a system suspend only once', () => {
     blocked: () => undefined,
     lagging: () => undefined,
     clockSet: () => undefined,
+    patience: () => undefined,
   });
   watch.start();
   fake.pass(1000);
@@ -281,6 +309,7 @@ test('SuspendWatch: does not mistake a wall clock change for a system suspend', 
     blocked: () => told.push('blocked'),
     lagging: () => told.push('lagging'),
     clockSet: () => undefined,
+    patience: () => undefined,
   }).start();
   const { clock } = fake.context.ports;
   const wall = clock.wall.bind(clock);

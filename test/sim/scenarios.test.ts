@@ -44,6 +44,7 @@ const SLOW: ReadonlySet<string> = new Set([
   'backfill-failover',
   'backfill-repair-apart',
   'burst-on-slow-cpus',
+  'late-turns',
   'busy-machines',
   'cache-age-apart',
   'child-jobs',

@@ -179,6 +179,12 @@ export const runtimeMutants = [
     breaks: 'A node sends a whole burst to the leader at once, so all other writes wait behind it.',
   },
   {
+    name: 'impatient',
+    rule: 'leases: overload',
+    breaks:
+      'A node that is short of CPU keeps its usual timeouts, so late turns cause elections and kill exclusive modules.',
+  },
+  {
     name: 'tasks-share-a-lane',
     rule: 'admission',
     breaks: 'New runs are admitted in order of arrival, so a burst delays the jobs of other tasks.',

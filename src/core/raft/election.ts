@@ -297,6 +297,14 @@ export function onStepDown(core: Core): void {
   core.electionAt = core.now + core.electionTimeout();
 }
 
+/** Changes the election timeout, also for a follower's present wait for its leader. */
+export function onPatience(core: Core, ms: number): void {
+  const patienceMs = Math.max(ms, core.timing.electionMs);
+  if (core.state.role === 'follower' && core.leader !== '')
+    core.electionAt += patienceMs - core.patienceMs;
+  core.patienceMs = patienceMs;
+}
+
 /**
  * Allows campaigning again after a full election timeout, so that other nodes get to campaign
  * first. Otherwise a persistently slow node would be re-elected and found unfit over and over.

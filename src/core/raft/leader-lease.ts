@@ -45,11 +45,8 @@ function quorumContactAt(core: Core, leading: LeaderState): number {
  */
 export function checkQuorum(core: Core): void {
   if (core.state.role !== 'leader' || mutant(core, 'no-check-quorum')) return;
-  if (
-    core.now - Math.max(quorumContactAt(core, core.state), core.state.since) <
-    core.timing.electionMs
-  )
-    return;
+  const contactAt = Math.max(quorumContactAt(core, core.state), core.state.since);
+  if (core.now - contactAt < core.patienceMs) return;
   core.becomeFollower(core.term, '');
   core.electionAt = core.now + core.electionTimeout();
 }

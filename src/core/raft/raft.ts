@@ -11,6 +11,7 @@ import {
   electionDue,
   settleElection,
   onLink,
+  onPatience,
   onPreVote,
   onPreVoteReply,
   onResume,
@@ -165,6 +166,11 @@ export class Raft {
     return this.#core.state.role === 'leader' ? (this.#core.state.transfer?.target ?? '') : '';
   }
 
+  /** The election timeout in effect. See the input `patience`. */
+  get patienceMs(): number {
+    return this.#core.patienceMs;
+  }
+
   /**
    * Monotonic ms at which the next `tick` is needed, or Infinity if only messages can change the
    * state.
@@ -293,6 +299,9 @@ export class Raft {
         return false;
       case 'stepDown':
         onStepDown(core);
+        return false;
+      case 'patience':
+        onPatience(core, input.ms);
         return false;
       case 'resume':
         onResume(core);

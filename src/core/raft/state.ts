@@ -109,6 +109,8 @@ export class Core {
    * -Infinity on contact with any leader.
    */
   lostLeaderAt = -Infinity;
+  /** The election timeout that rules 3, 4 and 11 use. It is at least `timing.electionMs`. */
+  patienceMs: number;
   /** After `stepDown`, this node does not campaign before this time. */
   heldUntil = -Infinity;
   /** The state of each peer whose connection is not up. */
@@ -122,6 +124,7 @@ export class Core {
   constructor(init: RaftInit) {
     this.self = init.self;
     this.timing = init.timing;
+    this.patienceMs = init.timing.electionMs;
     this.random = init.random;
     this.mutants = init.mutants ?? new Set();
     this.now = init.now;
@@ -172,7 +175,7 @@ export class Core {
    */
   silenceTimeout(): number {
     if (!isVoter(this.config, this.self) || mutant(this, 'no-turns')) return this.electionTimeout();
-    return this.timing.electionMs + this.timing.heartbeatMs + this.turnAfter(this.leader);
+    return this.patienceMs + this.timing.heartbeatMs + this.turnAfter(this.leader);
   }
 
   /**
@@ -211,7 +214,7 @@ export class Core {
     if (this.state.role === 'leader') return true;
     if (this.leader === '') return false;
     if (this.leader === this.self) return mutant(this, 'remember-leadership') === true;
-    return now - this.leaderContactAt < this.timing.electionMs;
+    return now - this.leaderContactAt < this.patienceMs;
   }
 
   /**

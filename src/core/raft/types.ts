@@ -169,6 +169,11 @@ export type RaftInput = { readonly now: number } & (
    * after a system suspend or a disk stall.
    */
   | { readonly type: 'stepDown'; readonly reason: string }
+  /**
+   * Sets how long a leader may be silent, or be without a quorum, before it is given up. The runtime
+   * raises this above `RaftTiming.electionMs` while the node is short of CPU.
+   */
+  | { readonly type: 'patience'; readonly ms: number }
   /** Allows campaigning again after `stepDown`. */
   | { readonly type: 'resume' }
   /**

@@ -17,7 +17,8 @@ const answer = z
       description: 'How long a node that has lost contact keeps its exclusive modules running',
     }),
     activeMs: count.meta({
-      description: 'The timeout in effect. It is lower until all nodes have stored a longer one',
+      description:
+        'The timeout in effect. It is lower until all nodes have stored a longer one, and can be higher while the leader is short of CPU',
     }),
     defaultMs: count.meta({ description: "The timeout of this node's profile" }),
     waitsFor: z

@@ -35,6 +35,8 @@ export interface SuspendHooks {
   blocked(): void;
   /** Called when the event loop is persistently late, but never by enough to count as blocked. */
   lagging(): void;
+  /** Called after each check with the election timeout that suits this node's CPU. */
+  patience(electionMs: number): void;
 }
 
 export class SuspendWatch {
@@ -89,6 +91,9 @@ export class SuspendWatch {
     this.#lastWall = wall;
     this.#lastSlept = slept;
     if (Math.abs(setByMs) > STEP_MS_MIN) this.#clockSet(setByMs, wall);
+    const { patience } = this.#context;
+    if (!mutant(this.#context.init, 'impatient')) patience.turn(now, lateMs);
+    this.#hooks.patience(patience.electionMs);
     if (this.#lag.turn(now, lateMs)) this.#hooks.lagging();
     if (sleptMs > SLEEP_MS_MIN) {
       this.#context.note(
@@ -98,7 +103,7 @@ export class SuspendWatch {
         { sleptMs },
       );
       this.#hooks.suspended(sleptMs);
-    } else if (lateMs >= this.#context.timing.electionMs) {
+    } else if (lateMs >= patience.electionMs) {
       this.#context.note(
         'warn',
         'blocked',

@@ -1,20 +1,25 @@
 /**
  * Puts the cluster's fence timeout into effect on the leader. A longer one is granted once every
  * node that could take over knows it. After a shorter one, the earlier leases are still waited out.
+ * A leader that is short of CPU requests a longer one itself, because it answers keepalives late.
  */
 import { offlineNodes } from '../../core/cell/rules/joined-nodes.ts';
 import {
   fenceGrants,
   grantedFenceMs,
   longestFenceMs,
-  wantedFenceMs,
+  requestedFenceMs,
 } from '../../core/cell/tables/fence-timeout.ts';
 import { encodeValue } from '../../core/cell/tables/values.ts';
 import type { LogIndex } from '../../core/lib/ids.ts';
 import { mutant } from '../../core/lib/mutants.ts';
+import { OVERLOAD_KEY } from '../../records/fence-timeout.ts';
 import type { Duty, Holds } from '../leader/duties/duty.ts';
 import type { Leadership } from '../leader/duties/leadership.ts';
-import { fenceWaitMs } from './fence-wait.ts';
+import { fenceWaitMs, sessionNeedsLease } from './fence-wait.ts';
+
+/** The leases of an overloaded cell are this many times the profile's. None outlasts `stalledMs`. */
+const OVERLOAD_LEASE_FACTOR = 2.5;
 
 /** The setting and the grants, and when this leader first saw them together. */
 interface Seen {
@@ -29,9 +34,12 @@ export class FenceGrants implements Duty {
   #seen: Seen | undefined;
   /** The grant that is being written. */
   #pendingMs: number | undefined;
+  /** When this node was last short of CPU, or became the leader. */
+  #overloadedAt: number;
 
   constructor(leadership: Leadership) {
     this.#leadership = leadership;
+    this.#overloadedAt = leadership.context.now();
   }
 
   /** The field that gives a reply the length of its lease, unless that is the profile's. */
@@ -47,8 +55,9 @@ export class FenceGrants implements Duty {
   tick(now: number): void {
     const { context, replica } = this.#leadership;
     const { state } = replica;
+    if (this.#pendingMs === undefined) this.#reviewOverload(now);
     if (this.#pendingMs !== undefined || longestFenceMs(state) === 0) return;
-    const wantedMs = wantedFenceMs(state);
+    const wantedMs = requestedFenceMs(state);
     const grants = fenceGrants(state);
     const seen = this.#see(now);
     const ownMs = grants.get(state.cellId) ?? 0;
@@ -62,9 +71,36 @@ export class FenceGrants implements Duty {
     const hasEnded =
       now - seen.at >= fenceWaitMs(context, state) && state.lineage.divergedCells.size === 0;
     if (!hasEnded && !mutant(context.init, 'fence-grant-forgotten')) return;
-    const other = [...grants.keys()].find((cell) => cell !== state.cellId);
+    const other = [...grants.keys()].find((key) => key !== state.cellId && key !== OVERLOAD_KEY);
     if (ownMs > wantedMs) this.#write(state.cellId, wantedMs);
     else if (other !== undefined) this.#write(other, 0);
+  }
+
+  /** Requests longer leases while this node is short of CPU, and withdraws the request later. */
+  #reviewOverload(now: number): void {
+    const { context, state: stateNow } = this.#leadership;
+    const state = stateNow();
+    if (context.patience.isShortOfCpu) {
+      this.#overloadedAt = now;
+      const overloadMs = OVERLOAD_LEASE_FACTOR * context.timing.selfFenceMs;
+      // A request that cannot be granted would only delay the failover of a lost node's modules.
+      if (requestedFenceMs(state) < overloadMs && this.#hasLeases() && this.#allHave(0, now))
+        this.#write(OVERLOAD_KEY, overloadMs);
+    } else if (
+      state.tables.fenceGrants.rows.has(OVERLOAD_KEY) &&
+      now - this.#overloadedAt >= fenceWaitMs(context, state) &&
+      state.lineage.divergedCells.size === 0
+    )
+      this.#write(OVERLOAD_KEY, 0);
+  }
+
+  /** Whether an exclusive module depends on this leader's replies. */
+  #hasLeases(): boolean {
+    const { context, replica, sessions } = this.#leadership;
+    return [...sessions.all()].some(
+      ({ id, node }) =>
+        !(replica.hasOnlyVote && node === context.self) && sessionNeedsLease(replica.state, id),
+    );
   }
 
   #see(now: number): Seen {

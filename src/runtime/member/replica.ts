@@ -365,6 +365,11 @@ export class Replica {
     this.#step({ type: 'resume', now: this.#context.now() });
   }
 
+  /** Sets the election timeout, which is longer while this node is short of CPU. */
+  setPatience(ms: number): void {
+    if (ms !== this.raft.patienceMs) this.#step({ type: 'patience', now: this.#context.now(), ms });
+  }
+
   /** Continues to lead in a new term, if this node has the only vote. */
   renewTerm(): void {
     if (!this.hasChangedOver) return;

@@ -2,9 +2,9 @@
  * Reads the tables of the fence timeout. `fenceTimeout` has what a user has set. `fenceGrants` has,
  * for each cell, the longest lease that its leaders may have granted. A leader writes that row before
  * it grants a lease, and keeps it until the lease has ended, so later leaders and other cells know
- * how long to wait.
+ * how long to wait. Its row OVERLOAD_KEY acts like the user's setting, but the leader writes it.
  */
-import { FENCE_TIMEOUT_KEY } from '../../../records/fence-timeout.ts';
+import { FENCE_TIMEOUT_KEY, OVERLOAD_KEY } from '../../../records/fence-timeout.ts';
 import type { Tables } from './snapshot.ts';
 import type { Row } from './table.ts';
 import { decodeValue } from './values.ts';
@@ -30,10 +30,16 @@ export function fenceGrants({ tables }: State): Map<string, number> {
   return new Map(Array.from(rows, ([cell, all]) => [cell, Math.max(...all.map(msOf))]));
 }
 
+/** Returns the timeout that a user or an overloaded leader has requested, or 0. */
+export function requestedFenceMs(state: State): number {
+  const overload = state.tables.fenceGrants.rows.get(OVERLOAD_KEY) ?? [];
+  return Math.max(wantedFenceMs(state), ...overload.map(msOf));
+}
+
 /** Returns the length of the leases that this cell may grant now, or 0 for the profile's. */
 export function grantedFenceMs(state: State): number {
-  const wantedMs = wantedFenceMs(state);
-  return wantedMs === 0 ? 0 : Math.min(wantedMs, fenceGrants(state).get(state.cellId) ?? 0);
+  const requestedMs = requestedFenceMs(state);
+  return requestedMs === 0 ? 0 : Math.min(requestedMs, fenceGrants(state).get(state.cellId) ?? 0);
 }
 
 /**

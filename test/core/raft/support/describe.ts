@@ -71,6 +71,8 @@ export function describeInput(input: Inputs): string {
       return `stepDown, ${input.reason}`;
     case 'committedEarlier':
       return `committed earlier up to ${input.index}`;
+    case 'patience':
+      return `patience of ${input.ms} ms`;
     case 'tick':
     case 'resume':
     case 'renewTerm':
