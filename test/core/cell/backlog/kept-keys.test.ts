@@ -40,6 +40,7 @@ test('a key starts nothing after its run has expired, until its time is over', (
     assert.deepEqual(cell.start({ key }), { ...first, run: 0, duplicate: true });
   cell.now += 1;
   assert.equal(cell.start({ key: 'ada' }).duplicate, false);
+  runAndForget(cell);
   assert.equal(cell.state.backlog.keptKeys.size, 1);
   isWhole(cell);
 });
@@ -47,13 +48,32 @@ test('a key starts nothing after its run has expired, until its time is over', (
 test('a generated key is not kept', () => {
   const cell = keepingCell();
   cell.start({ key: uuidV7(cell.now, new Uint8Array(10)) });
+  runAndForget(cell);
   assert.equal(cell.state.backlog.keptKeys.size, 0);
+});
+
+test('a stored job holds its own key, whose time counts from its acceptance', () => {
+  for (const end of [runAndForget, (cell: BacklogCell) => cell.cancelWaiting()]) {
+    const cell = new BacklogCell();
+    cell.deploy(taskRun('mail'), undefined, 30 * DAY_MS);
+    const { runId } = cell.start({ key: 'ada' });
+    assert.equal(cell.state.backlog.keptKeys.size, 0);
+    assert.equal(cell.start({ key: 'ada' }).runId, runId);
+    cell.now += 2 * DAY_MS;
+    end(cell);
+    cell.state.tables.triggerProgress.rows.clear();
+    cell.now += 28 * DAY_MS - 1;
+    assert.equal(cell.start({ key: 'ada' }).runId, runId);
+    cell.now += 1;
+    assert.equal(cell.start({ key: 'ada' }).duplicate, false);
+  }
 });
 
 test('a key lasts seven days by default, once the cell has the level for it', () => {
   const cell = new BacklogCell();
   cell.state.level = LEVEL_MIN;
   cell.start({ key: 'earlier' });
+  runAndForget(cell);
   assert.equal(cell.state.backlog.keptKeys.size, 0);
   cell.apply({ type: 'level', level: LEVEL });
   const { runId } = cell.start({ key: 'ada' });

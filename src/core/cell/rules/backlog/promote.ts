@@ -19,6 +19,7 @@ import { isRunFinal, liveRunCount, type CellState, type RunRecord } from '../../
 import { requestKeyOf } from '../../state/backlog/backlog.ts';
 import { runOfJob } from '../../backlog/job-run.ts';
 import { isFrom, type StoredJob } from '../../state/backlog/lane.ts';
+import { keepKeyOfRecord } from './keep-key.ts';
 
 export const backlogRules = { promote: promoteAll };
 
@@ -105,6 +106,7 @@ export function replaceStored(
 function admit(state: CellState, job: StoredJob, events: CellEvent[]): RunRecord {
   const run = runOfJob(state, job);
   const { number, runId, requestKey } = run;
+  keepKeyOfRecord(state, job);
   if (!mutant(state.hooks, 'promoted-job-stays')) state.backlog.delete(job, state.appliedIndex);
   if (job.extras?.homes !== undefined) setOrigins(state, number, job.extras.homes);
   state.runs.set(number, run);
