@@ -113,6 +113,26 @@ scenario(
       },
     );
 
+    await step(
+      "the cost of a node's failure does not count a matrix beside its items",
+      async () => {
+        const work = { strategy: { matrix: { part: [1, 2, 3] } }, run: 'sleep 600' };
+        const matrix = await cluster.submit(
+          node,
+          { ledger, name: 'matrix', modules: { work } },
+          'cancelled',
+        );
+        await cluster.run(matrix, 'is running', (run) => run.modules.claimed > 0);
+        await page.goto(`${origin}/machines`);
+        await page
+          .getByRole('list', { name: 'Consequences' })
+          .getByText('3 modules would have to wait')
+          .waitFor();
+        await node.ask('POST', `/api/v1/runs/${matrix}:cancel`);
+        await cluster.final(matrix);
+      },
+    );
+
     await step('the API page sends the module that the user enters', async () => {
       await page.goto(`${origin}/api?find=Get+a+module`);
       await page.locator('summary', { hasText: /\{module\} Get a module$/ }).click();

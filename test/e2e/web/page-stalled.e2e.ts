@@ -35,15 +35,6 @@ scenario(
       'cancelled',
     );
     await cluster.run(runId, 'is running', (run) => run.modules.claimed > 0, survivor);
-
-    await step('a matrix is not counted beside its items', async () => {
-      const { page: other } = await openPage(second, '/machines');
-      await other
-        .getByRole('list', { name: 'Consequences' })
-        .getByText('20 modules would have to wait')
-        .waitFor();
-      await other.close();
-    });
     await cluster.kill(first, second);
 
     await step('the page of a dead node links to the drained survivor', async () => {
