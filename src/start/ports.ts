@@ -114,6 +114,8 @@ export async function openPorts(
   });
   opened.push(() => new Promise<void>((resolve) => executor.stop(resolve)));
   await executor.warmUp();
+  // A private node exists for one command, whose supervisor can start beside the rest of the node.
+  if (isPrivate === true) executor.expectWork();
   const disk = new DirectoryDisk(openLogDirectory(dataDir.path));
   const isAlone = isRehearsal || isPrivate === true;
   const addressStore = isAlone

@@ -61,6 +61,8 @@ export interface ProcessExecutor extends Executor {
    * See src/runtime/fencing/DESIGN.md.
    */
   warmUp(): Promise<void>;
+  /** Starts the supervisor now, so that it is ready for the first execution. */
+  expectWork(): void;
   /** The supervisor's process ID, or undefined while there is none. */
   readonly supervisorPid: number | undefined;
 }
@@ -113,6 +115,10 @@ class NodeExecutor implements ProcessExecutor {
 
   async warmUp(): Promise<void> {
     await this.#supervised.sweep();
+  }
+
+  expectWork(): void {
+    this.#supervised.prepare();
   }
 
   prepare(execution: Execution): void {
