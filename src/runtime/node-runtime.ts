@@ -469,7 +469,7 @@ export class NodeRuntime {
       hasRoom: () => !this.#room.short && this.#elastic.isOpen,
       takesRounds: () => this.#shortage.takesRounds && this.#elastic.isOpen,
       lackedSpace: (failure) => this.#shortage.executionFailed(failure),
-      quotaBytes: () => this.housekeeper.quotaBytes,
+      quotaBytes: () => this.housekeeper.accounts.quotaBytes,
       capacityBytes: () => this.housekeeper.recentCapacity,
       fullDiskSince: (time) => this.housekeeper.fullDiskSince(time),
       writeFailedAt: () => this.housekeeper.writeFailedAt,
@@ -577,7 +577,7 @@ export class NodeRuntime {
         this.context.majorityAheadMs = undefined;
         this.replica?.wallSet();
         this.blobs.clockSet(byMs);
-        this.housekeeper.clockSet();
+        this.housekeeper.sweeper.clockSet();
       },
       blocked: () => this.host.blocked(),
       lagging: () => this.host.autopilot?.handOver(),

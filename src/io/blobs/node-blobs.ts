@@ -27,7 +27,8 @@ import { run } from '../../runtime/flow.ts';
 import { inParallel } from '../in-parallel.ts';
 import { inSlices } from '../in-slices.ts';
 import { cacheRoot } from '../paths.ts';
-import type { Housekeeper, RetentionStatus, SweepReport } from '../../runtime/blobs/housekeeper.ts';
+import type { Housekeeper } from '../../runtime/blobs/housekeeper.ts';
+import type { RetentionStatus, SweepReport } from '../../runtime/blobs/sweeper.ts';
 import { FirstChunks } from './by-path/first-chunks.ts';
 import { takeRequest } from './by-path/import-request.ts';
 import { PathImport } from './by-path/path-import.ts';
@@ -108,13 +109,13 @@ export class NodeBlobs implements BlobPlace {
   standings(): Promise<ReadonlyMap<Cid, RetentionStatus>> {
     return new Promise((resolve) => {
       const timer = setTimeout(() => resolve(new Map()), STANDINGS_WAIT_MS);
-      this.#housekeeper.usages((_error, standings = []) => {
+      this.#housekeeper.sweeper.usages((_error, standings = []) => {
         clearTimeout(timer);
         resolve(
           new Map(
             standings.map((standing) => [
               standing.blob.cid,
-              this.#housekeeper.retentionStatusOf(standing),
+              this.#housekeeper.sweeper.retentionStatusOf(standing),
             ]),
           ),
         );
@@ -129,7 +130,7 @@ export class NodeBlobs implements BlobPlace {
   async gc(dryRun: boolean): Promise<SweepReport> {
     const uploads = this.#store.removeInterruptedUploads(dryRun);
     const swept = await new Promise<SweepReport>((resolve, reject) =>
-      this.#housekeeper.sweep({ dryRun, bytes: 0 }, (error, report) =>
+      this.#housekeeper.sweeper.sweep({ dryRun, bytes: 0 }, (error, report) =>
         report === undefined
           ? reject(error ?? new Error('garbage collection returned no report'))
           : resolve(report),

@@ -6,7 +6,8 @@ import type { Shortage, StreamNews } from '../../protocol/messages.ts';
 import { NodeContext } from '../context.ts';
 import { attempt, run, wait, type Flow } from '../flow.ts';
 import { isSpentFile, type BlobUsage } from './eviction.ts';
-import { Housekeeper, type SweepReport } from './housekeeper.ts';
+import { Housekeeper } from './housekeeper.ts';
+import type { SweepReport } from './sweeper.ts';
 import {
   CROWDING_RUNS_MAX,
   CROWDING_SHARE,
@@ -75,9 +76,9 @@ export class SpaceShortage {
   #isFilledBy(runId: string): boolean {
     const item = this.#init.stuckItem?.(runId);
     if (item === undefined) return false;
-    const { recentCapacity, quotaBytes } = this.#init.housekeeper;
+    const { recentCapacity, accounts } = this.#init.housekeeper;
     // The quota does not apply to working copies.
-    const copiedBytes = recentCapacity < quotaBytes ? item.copiedBytes : 0;
+    const copiedBytes = recentCapacity < accounts.quotaBytes ? item.copiedBytes : 0;
     return (this.#bytesByRun.get(runId) ?? 0) + item.resultBytes + copiedBytes > recentCapacity;
   }
 
@@ -132,7 +133,7 @@ export class SpaceShortage {
 
   *#findRuns(also?: string): Flow {
     const { housekeeper, changed } = this.#init;
-    const usages = yield* housekeeper.usagesWithOwners();
+    const usages = yield* housekeeper.sweeper.usagesWithOwners();
     const runs = usages instanceof Error ? [] : crowdingRuns(usages, housekeeper.recentCapacity);
     this.#bytesByRun = usages instanceof Error ? new Map() : liveBytesByRun(usages);
     this.#crowdedBy = [...new Set([also ?? [], runs].flat())].slice(0, CROWDING_RUNS_MAX);
@@ -143,7 +144,7 @@ export class SpaceShortage {
   *#checkAbandoned(): Flow {
     const { housekeeper } = this.#init;
     const crowdedBy = this.#crowdedBy;
-    const usages = yield* housekeeper.usagesWithOwners();
+    const usages = yield* housekeeper.sweeper.usagesWithOwners();
     if (usages instanceof Error) return;
     const isAbandoned = (usage: BlobUsage): boolean => {
       const owner = usage.need?.owner;
@@ -163,7 +164,7 @@ export class SpaceShortage {
     this.#isSweeping = true;
     const [revision, startedAt] = [this.#revision, context.now()];
     const report = yield* attempt<SweepReport | undefined>((done) =>
-      housekeeper.sweep({ dryRun: false, bytes: 0 }, done),
+      housekeeper.sweeper.sweep({ dryRun: false, bytes: 0 }, done),
     );
     if (!(report instanceof Error)) {
       this.#sweptRevision = revision;

@@ -7,7 +7,8 @@ import type { NodeId } from '../../core/lib/ids.ts';
 import type { KeptDirectory } from '../../ports/executor.ts';
 import type { DiskMessage, DiskReport, Holding } from '../../protocol/blobs/blob-codec.ts';
 import { TEXT_LENGTH_MAX } from '../../protocol/limits.ts';
-import type { Housekeeper, SweepReport } from '../blobs/housekeeper.ts';
+import type { Housekeeper } from '../blobs/housekeeper.ts';
+import type { SweepReport } from '../blobs/sweeper.ts';
 import type { NodeContext } from '../context.ts';
 import { attempt, run, wait, type Flow } from '../flow.ts';
 import { PendingRequests } from '../rpc/pending-requests.ts';
@@ -77,12 +78,12 @@ export class DiskReports {
   *#report({ id, sweep }: Request): Flow<DiskReport> {
     const freedBytes = sweep ? yield* this.#sweep() : 0;
     if (freedBytes instanceof Error) return failure(id, freedBytes, 0);
-    const usages = yield* this.#housekeeper.usagesWithOwners();
+    const usages = yield* this.#housekeeper.sweeper.usagesWithOwners();
     if (usages instanceof Error) return failure(id, usages, freedBytes);
     const kept = yield* this.#keptDirectories();
     const keptPath = kept[0]?.parent ?? '';
     const now = this.#context.ports.clock.wall();
-    const { times } = this.#housekeeper;
+    const { times } = this.#housekeeper.sweeper;
     const blobs = usages.map((usage) => holdingOf(usage, times, now));
     const holdings = summarise([...blobs, ...kept.map(directoryHolding), ...this.#environments()]);
     return { type: 'diskReport', id, error: '', freedBytes, holdings, keptPath };
@@ -92,7 +93,7 @@ export class DiskReports {
   *#sweep(): Flow<number | Error> {
     const uploads = this.#context.ports.blobs.removeInterruptedUploads?.(false);
     const report = yield* attempt<SweepReport>((done) =>
-      this.#housekeeper.sweep({ dryRun: false, bytes: 0 }, done),
+      this.#housekeeper.sweeper.sweep({ dryRun: false, bytes: 0 }, done),
     );
     return report instanceof Error ? report : report.bytes + (uploads?.bytes ?? 0);
   }

@@ -115,7 +115,7 @@ export class SpaceAdmission {
       context: init.context,
       changed: init.changed,
       isIdle: () => this.#isIdle,
-      freeBytes: () => init.housekeeper.workBytes - this.#promisedBytes(),
+      freeBytes: () => init.housekeeper.accounts.workBytes - this.#promisedBytes(),
       measure: (bytes, mayEvict) =>
         init.housekeeper.freeForWork(() => bytes() + this.#promisedBytes(), mayEvict),
     });
@@ -152,13 +152,14 @@ export class SpaceAdmission {
     // The caller may abandon this flow, whereas a sweep must run to its end.
     yield* wait((done) => run(housekeeper.freeForWork(wanted), { done }));
     const isWorthWaiting = sizes.isMeasured && oversized === undefined && this.#mayWait(execution);
-    if (isWorthWaiting && wanted() > housekeeper.workBytes) yield* this.#waitForSpace(wanted);
+    if (isWorthWaiting && wanted() > housekeeper.accounts.workBytes)
+      yield* this.#waitForSpace(wanted);
     const excess = housekeeper.excessRefusal(sizes.resultOf(request));
     if (excess !== '') return { error: { code: 'NODE_EXHAUSTED', message: excess }, counts: true };
     const idleBytes = this.#idleBytes(request);
     if (oversized !== undefined && idleBytes <= USED_UP_FACTOR * oversized.bytes)
       return yield* this.#refuse(execution, oversized, idleBytes);
-    const free = Math.max(0, housekeeper.workBytes - this.#promisedBytes(request));
+    const free = Math.max(0, housekeeper.accounts.workBytes - this.#promisedBytes(request));
     const fits = need() <= free;
     if (!fits && !this.#isIdle) {
       const cpu = Math.max(1, execution.cpu ?? execution.spec.requires.cpu);
@@ -223,7 +224,8 @@ export class SpaceAdmission {
   /** Results that are being delivered free their space soon. An item would fill the disk before that. */
   *#waitForSpace(wanted: () => number): Flow {
     const { context, housekeeper, isShort } = this.#init;
-    const lacksSpace = (): boolean => this.#admitted.size === 0 && wanted() > housekeeper.workBytes;
+    const lacksSpace = (): boolean =>
+      this.#admitted.size === 0 && wanted() > housekeeper.accounts.workBytes;
     const endsAt = context.now() + SPACE_WAIT_MS;
     this.#waitEndsAt = endsAt;
     while (lacksSpace() && context.now() < endsAt) {
@@ -247,7 +249,7 @@ export class SpaceAdmission {
 
   /** Returns the most that an item could write once the running ones have ended. */
   #idleBytes({ absent }: ItemRequest): number {
-    let bytes = this.#init.housekeeper.diskFreeBytes - this.#absentBytes([{ absent }]);
+    let bytes = this.#init.housekeeper.accounts.diskFreeBytes - this.#absentBytes([{ absent }]);
     for (const { writtenBytes } of this.#admitted.values()) bytes += writtenBytes;
     return Math.max(0, bytes);
   }

@@ -415,7 +415,7 @@ test('garbage collection passes never overlap, even if one is requested just as 
   const first = lab(t, { read });
   await first.put('one');
   const sweep = (then: () => void): void =>
-    first.housekeeper.sweep({ dryRun: true, bytes: 0 }, then);
+    first.housekeeper.sweeper.sweep({ dryRun: true, bytes: 0 }, then);
   await new Promise<void>((resolve) => {
     // The third sweep is requested just as the first ends, before the second has begun.
     sweep(() => sweep(() => sweep(resolve)));

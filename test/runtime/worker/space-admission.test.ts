@@ -21,14 +21,13 @@ class Node {
   constructor() {
     const reserved = new Set<number>();
     const housekeeper = {
-      workBytes: 0,
-      diskFreeBytes: 0,
+      accounts: { workBytes: 0, diskFreeBytes: 0 },
       reserved,
       release: (fence: number) => reserved.delete(fence),
       excessRefusal: () => '',
       freeForWork: () =>
         wait((done) => {
-          housekeeper.workBytes = this.freeBytes - FILM.ownBytes * reserved.size;
+          housekeeper.accounts.workBytes = this.freeBytes - FILM.ownBytes * reserved.size;
           done(undefined);
         }),
     };

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { chain } from '../../../sim/scenarios/apart.ts';
 import { Scene } from '../../../sim/scenarios/scene.ts';
-import type { SweepReport } from '../../../src/runtime/blobs/housekeeper.ts';
+import type { SweepReport } from '../../../src/runtime/blobs/sweeper.ts';
 import { within } from '../../runtime/within.ts';
 
 /** Returns a follower that has the file of a finished run. */
@@ -23,8 +23,9 @@ function followerWithFile() {
     const { promise, resolve, reject } = Promise.withResolvers<SweepReport>();
     const { process, runtime } = node.incarnation!;
     process.run(() =>
-      runtime.housekeeper.sweep({ dryRun: false, bytes, isPartial: true }, (error, report) =>
-        error ? reject(error) : resolve(report!),
+      runtime.housekeeper.sweeper.sweep(
+        { dryRun: false, bytes, isPartial: true },
+        (error, report) => (error ? reject(error) : resolve(report!)),
       ),
     );
     return within(scene.cluster, promise);

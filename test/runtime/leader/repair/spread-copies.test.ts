@@ -231,7 +231,7 @@ test('no stripe of a live run is evicted [full]', () => {
   lab.run(10_000);
   for (const { incarnation, runtime } of lab.cluster.nodes)
     incarnation!.process.run(() =>
-      runtime!.housekeeper.sweep({ dryRun: false, bytes: 1 }, assert.ifError),
+      runtime!.housekeeper.sweeper.sweep({ dryRun: false, bytes: 1 }, assert.ifError),
     );
   lab.run(200);
   assert.ok(!hasSynced(lab.origin, unused));
