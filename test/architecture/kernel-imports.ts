@@ -36,7 +36,7 @@ export const kernelImports: Readonly<Record<string, readonly string[]>> = {
   'core/cell/merge/removals.ts': ['history/core/deletions.ts'],
   'core/cell/merge/runs.ts': ['notifications/core/causes.ts', 'triggers/core/occasions/results.ts'],
   'core/cell/rules/partitions/carried-claims.ts': ['http-workers/core/registrations.ts'],
-  'core/cell/rules/finish.ts': [
+  'core/cell/rules/endings/end-run.ts': [
     'notifications/core/causes.ts',
     'notifications/core/statuses.ts',
     'triggers/core/occasions/results.ts',

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { Applied } from '../../../sim/checkers/checker.ts';
 import { RowChecker } from '../../../sim/checkers/scheduling/rows.ts';
-import { moduleEvent } from '../../../src/core/cell/rules/finish.ts';
+import { moduleEvent } from '../../../src/core/cell/rules/endings/close-module.ts';
 import type { ModulePhase } from '../../../src/core/cell/spec/types.ts';
 import { specOf } from '../../../src/core/cell/state/accessors.ts';
 import type { Execution } from '../../../src/ports/executor.ts';

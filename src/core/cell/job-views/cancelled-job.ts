@@ -1,6 +1,6 @@
 /** Shows a stored job that was cancelled without a run as a cancelled run. */
 import type { CellId } from '../../lib/ids.ts';
-import { cancelRun } from '../rules/finish.ts';
+import { cancelRun } from '../rules/endings/stop-run.ts';
 import { parseRunId, runNumberOfShort } from '../spec/run-id.ts';
 import { summaryModule } from '../spec/summary-spec.ts';
 import { newRun } from '../state/run-record.ts';

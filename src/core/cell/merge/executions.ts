@@ -3,7 +3,7 @@ import type { Fence } from '../../lib/ids.ts';
 import { mutant } from '../../lib/mutants.ts';
 import { requeueClaim, undoLoss } from '../rules/executions/attempts.ts';
 import { reserveForNode } from '../rules/partitions/carried-claims.ts';
-import { moduleEvent } from '../rules/finish.ts';
+import { moduleEvent } from '../rules/endings/close-module.ts';
 import { isValidSuccess, keepHistory } from '../rules/partitions/foreign-results.ts';
 import { PAST_EXECUTIONS_MAX } from '../spec/limits.ts';
 import type { CellEvent } from '../spec/types.ts';

@@ -5,7 +5,7 @@
  */
 import { mutant } from '../../lib/mutants.ts';
 import { historyKeysOf, isDeleted } from '../../../features/history/core/deletions.ts';
-import { cancelRun } from '../rules/finish.ts';
+import { cancelRun } from '../rules/endings/stop-run.ts';
 import { forgetRun, tombstoneOf } from '../rules/retention.ts';
 import { sentence } from '../spec/sentences.ts';
 import type { CellEvent } from '../spec/types.ts';

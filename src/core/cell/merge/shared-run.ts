@@ -8,14 +8,10 @@ import { mutant } from '../../lib/mutants.ts';
 import { typesName } from '../../lib/value-types.ts';
 import { fallbackName } from '../../lib/worker-ids.ts';
 import { giveKey } from '../rules/reuse/cache.ts';
-import {
-  endModule,
-  expandAs,
-  failList,
-  failRun,
-  moduleEvent,
-  resumeItems,
-} from '../rules/finish.ts';
+import { endModule, resumeItems } from '../rules/finish.ts';
+import { expandAs, failList } from '../rules/lists/revise.ts';
+import { failRun } from '../rules/endings/stop-run.ts';
+import { moduleEvent } from '../rules/endings/close-module.ts';
 import {
   addEndedItems,
   isOutdated,

@@ -9,7 +9,7 @@ import { readOrigins, senderPlain, type Sender } from './chunks.ts';
 import { shiftedTime } from './clock-offset.ts';
 import { freeOrigins, isGoneForGood, knownAs, withFreeId, withOrigins } from './origins.ts';
 import { occasionKey } from '../spec/occasion-key.ts';
-import { cancelRun } from '../rules/finish.ts';
+import { cancelRun } from '../rules/endings/stop-run.ts';
 import { ok, refuse } from '../spec/reply.ts';
 import { shortIdOf } from '../spec/run-id.ts';
 import { sentence } from '../spec/sentences.ts';

@@ -11,7 +11,7 @@ import { admissionProblem } from '../state/scheduling/admission.ts';
 import { mayBeAssigned } from '../streams/receivers.ts';
 import { declineClaim, failAttempt, loseClaim, requeueClaim } from './executions/attempts.ts';
 import { claimEnded } from './executions/claim-ended.ts';
-import { moduleEvent } from './finish.ts';
+import { moduleEvent } from './endings/close-module.ts';
 import { endOneOfTwo, isOneOfTwo } from './executions/hedges.ts';
 import { fenceAt } from '../state/lineage/lineage.ts';
 import { ITEMS_PER_ENTRY_MAX } from '../spec/limits.ts';

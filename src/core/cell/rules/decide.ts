@@ -4,15 +4,10 @@
  * depends on the node's Unicode tables. All members therefore take the result from the log.
  */
 import type { CommandOf } from '../spec/commands.ts';
-import {
-  begin,
-  decideRows,
-  dropKeptEvent,
-  endModule,
-  failList,
-  maybeEndRun,
-  releaseBehind,
-} from './finish.ts';
+import { begin, endModule, releaseBehind } from './finish.ts';
+import { decideRows, failList } from './lists/revise.ts';
+import { dropKeptEvent } from './endings/close-module.ts';
+import { maybeEndRun } from './endings/end-run.ts';
 import { inputsHashOfModule } from '../state/inputs.ts';
 import { ITEMS_PER_ENTRY_MAX, ALL_STATUSES_MASK, FOREACH_ITEMS_MAX } from '../spec/limits.ts';
 import { editRun, setOutcome } from '../state/mutate.ts';

@@ -1,7 +1,7 @@
 /** The `holders` command, which records the nodes that gained or lost a copy of a module's files. */
 import type { NodeId } from '../../lib/ids.ts';
 import type { CommandOf } from '../spec/commands.ts';
-import { maybeEndRun } from './finish.ts';
+import { maybeEndRun } from './endings/end-run.ts';
 import { HOLDERS_MAX, ITEMS_PER_ENTRY_MAX } from '../spec/limits.ts';
 import { ok, type Applied, rejected } from '../spec/reply.ts';
 import type { CellEvent, HolderItem } from '../spec/types.ts';

@@ -12,7 +12,10 @@ import { childrenOf, moduleName, openNeeds, specOf } from '../state/accessors.ts
 import { forgetResult } from './reuse/cache.ts';
 import { judge, statusWhileOpen } from '../state/conditions.ts';
 import { isAwaitedLeftOver, mustRebuildIfLost, presentHolders } from '../state/files/copies.ts';
-import { failRun, moduleEvent, updateWaitingOn, maybeEndRun, resumeRow } from './finish.ts';
+import { failRun } from './endings/stop-run.ts';
+import { moduleEvent } from './endings/close-module.ts';
+import { updateWaitingOn, resumeRow } from './finish.ts';
+import { maybeEndRun } from './endings/end-run.ts';
 import { valuesBytes } from './summary.ts';
 import { expansionOf, producersOf } from '../state/foreach.ts';
 import { GENERATIONS_MAX, ITEMS_PER_ENTRY_MAX } from '../spec/limits.ts';

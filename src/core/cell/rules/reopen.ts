@@ -25,7 +25,8 @@ import { isFinal, type CellState, type ModuleRecord, type RunRecord } from '../s
 import { nextWave, restPhase } from '../state/waves.ts';
 import { forgetResult } from './reuse/cache.ts';
 import { claimEnded } from './executions/claim-ended.ts';
-import { expandFirst, moduleEvent, resumeItems } from './finish.ts';
+import { expandFirst, resumeItems } from './finish.ts';
+import { moduleEvent } from './endings/close-module.ts';
 import {
   forgetDerived,
   isOutdated,

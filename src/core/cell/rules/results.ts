@@ -22,7 +22,9 @@ import {
 import { byPosition, isCached, storeResult } from './reuse/cache.ts';
 import { keepHolders, lacksCopies } from '../state/files/copies.ts';
 import { claimEnded } from './executions/claim-ended.ts';
-import { endModule, failRun, maybeEndRun } from './finish.ts';
+import { endModule } from './finish.ts';
+import { failRun } from './endings/stop-run.ts';
+import { maybeEndRun } from './endings/end-run.ts';
 import { endOneOfTwo, isOneOfTwo, stopOtherOfTwo } from './executions/hedges.ts';
 import { inputsHashOfModule } from '../state/inputs.ts';
 import { learnDuration } from '../state/history/duration-history.ts';

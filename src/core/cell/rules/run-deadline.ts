@@ -5,7 +5,7 @@ import { sentence } from '../spec/sentences.ts';
 import type { CellEvent } from '../spec/types.ts';
 import { yieldProblem } from '../state/lineage/remote-executions.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
-import { failRun, mayCleanUp } from './finish.ts';
+import { failRun, mayCleanUp } from './endings/stop-run.ts';
 
 export const deadlineRules = { expire };
 

@@ -9,7 +9,7 @@ import type { CommandOf } from '../spec/commands.ts';
 import { loseClaim, requeueClaim, undoLoss } from './executions/attempts.ts';
 import { mayTake } from './partitions/carried-claims.ts';
 import { claimEnded } from './executions/claim-ended.ts';
-import { moduleEvent } from './finish.ts';
+import { moduleEvent } from './endings/close-module.ts';
 import { endOneOfTwo, isOneOfTwo, moveHedge } from './executions/hedges.ts';
 import {
   ENV_VALUE_LENGTH_MAX,

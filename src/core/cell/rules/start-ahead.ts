@@ -6,7 +6,7 @@ import { wasQueued } from '../state/scheduling/queued-ahead.ts';
 import { readyAt } from '../state/history/execution-history.ts';
 import { editModule } from '../state/mutate.ts';
 import { moduleAt, type CellState, type ModuleRecord } from '../state/state.ts';
-import { moduleEvent } from './finish.ts';
+import { moduleEvent } from './endings/close-module.ts';
 
 /** A start is recorded even if its claim has ended since, for example by a cancel. */
 export function start(state: CellState, { starts }: CommandOf<'start'>): Applied {

@@ -10,7 +10,9 @@ import { type LogIndex } from '../../lib/ids.ts';
 import { runToCompletion, type Slice } from '../../lib/slice.ts';
 import type { CommandOf } from '../spec/commands.ts';
 import { auditStart } from './audit.ts';
-import { cancelRun, expandFirst, moduleEvent } from './finish.ts';
+import { cancelRun } from './endings/stop-run.ts';
+import { expandFirst } from './finish.ts';
+import { moduleEvent } from './endings/close-module.ts';
 import {
   firstOf,
   joinGroup,

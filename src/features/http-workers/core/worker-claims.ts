@@ -17,7 +17,7 @@ import { moduleAt, type CellState, type ModuleRecord } from '../../../core/cell/
 import { undoLoss } from '../../../core/cell/rules/executions/attempts.ts';
 import { isLeftOpen, mayTake } from '../../../core/cell/rules/partitions/carried-claims.ts';
 import { grant } from '../../../core/cell/rules/claims.ts';
-import { moduleEvent } from '../../../core/cell/rules/finish.ts';
+import { moduleEvent } from '../../../core/cell/rules/endings/close-module.ts';
 import { tryReuse } from '../../../core/cell/rules/reuse/reuse.ts';
 import {
   answerDueUntil,

@@ -2,7 +2,7 @@
  * Describes an unfinished run for its commit status. Everyone who can see the repository reads the
  * text, so it names no node or user. It has no age or count, because each change is a request.
  */
-import { faultsText } from '../../../core/cell/rules/finish.ts';
+import { faultsText } from '../../../core/cell/rules/endings/end-run.ts';
 import { ISOLATION_TOOL } from '../../../core/cell/spec/builtin-tools.ts';
 import { isForWorkers, liveClaims } from '../../../core/cell/state/accessors.ts';
 import { hasFault } from '../../../core/cell/state/conditions.ts';

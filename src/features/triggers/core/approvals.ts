@@ -1,5 +1,5 @@
 /** Ends the requests to approve a fork's commit that can no longer lead to a build. */
-import { cancelRun } from '../../../core/cell/rules/finish.ts';
+import { cancelRun } from '../../../core/cell/rules/endings/stop-run.ts';
 import { sentence } from '../../../core/cell/spec/sentences.ts';
 import type { CellEvent } from '../../../core/cell/spec/types.ts';
 import type { CellState } from '../../../core/cell/state/state.ts';

@@ -20,7 +20,7 @@ import { mutant } from '../../../core/lib/mutants.ts';
 import { oweFinalStatus, owePendingStatus } from '../../notifications/core/statuses.ts';
 import { fitWords } from '../../../core/text/phrase.ts';
 import { notifySkipped } from '../../notifications/core/unstarted.ts';
-import { cancelRun } from '../../../core/cell/rules/finish.ts';
+import { cancelRun } from '../../../core/cell/rules/endings/stop-run.ts';
 import { runPause } from '../../../core/cell/rules/pause.ts';
 import { joinUnfinishedJob } from '../../../core/cell/rules/requests/unique.ts';
 import { submit } from '../../../core/cell/rules/submit.ts';

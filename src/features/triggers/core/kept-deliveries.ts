@@ -4,7 +4,7 @@
  */
 import { isNewerPush, isSameRef } from '../../../core/cell/occasions/replacement.ts';
 import { isTriggerPaused } from '../../../core/cell/occasions/rows.ts';
-import { cancelRun } from '../../../core/cell/rules/finish.ts';
+import { cancelRun } from '../../../core/cell/rules/endings/stop-run.ts';
 import { pauseOnce, runPause } from '../../../core/cell/rules/pause.ts';
 import { supports } from '../../../core/cell/spec/level.ts';
 import { sentence } from '../../../core/cell/spec/sentences.ts';

@@ -2,7 +2,8 @@
 import { firedRun } from '../../../core/cell/occasions/fired-run.ts';
 import { unknownWork, subjectOf } from '../../../core/cell/occasions/subject.ts';
 import { ownFailure } from '../../../core/cell/rules/executions/outcome.ts';
-import { endModule, failRun } from '../../../core/cell/rules/finish.ts';
+import { endModule } from '../../../core/cell/rules/finish.ts';
+import { failRun } from '../../../core/cell/rules/endings/stop-run.ts';
 import { submit } from '../../../core/cell/rules/submit.ts';
 import { ERROR_MESSAGE_LENGTH_MAX, REASON_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
 import { occasionKey } from '../../../core/cell/spec/occasion-key.ts';

@@ -6,7 +6,7 @@ import { TRIGGER_TIME_MAX, WITHDRAWALS_MAX } from '../../../records/automation/t
 import type { Withdrawal } from '../../../records/automation/trigger.ts';
 import { tables } from '../../../records/tables.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
-import { cancelRun } from '../../../core/cell/rules/finish.ts';
+import { cancelRun } from '../../../core/cell/rules/endings/stop-run.ts';
 import { pauseOnce } from '../../../core/cell/rules/pause.ts';
 import { ok, type Applied } from '../../../core/cell/spec/reply.ts';
 import { sentence } from '../../../core/cell/spec/sentences.ts';

@@ -5,7 +5,7 @@ import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
 import { shownNote, warningIn } from '../../../../src/core/cell/spec/sentences.ts';
 import type { ModuleSpec, RunSpec } from '../../../../src/core/cell/spec/types.ts';
 import { pauseStale } from '../../../../src/core/cell/rules/partitions/removed-copies.ts';
-import { failRun } from '../../../../src/core/cell/rules/finish.ts';
+import { failRun } from '../../../../src/core/cell/rules/endings/stop-run.ts';
 import { fullSpecOf } from '../../../../src/core/cell/rules/reopen.ts';
 import { inputsHashOf } from '../../../../src/core/cell/state/inputs.ts';
 import type { RunRecord } from '../../../../src/core/cell/state/state.ts';

@@ -1,7 +1,8 @@
 /** Turns stored jobs into runs. Their acceptance has validated them, so nothing here refuses one. */
 import { mutant } from '../../../lib/mutants.ts';
 import { guardEffects } from '../partitions/removed-copies.ts';
-import { cancelRun, expandFirst } from '../finish.ts';
+import { cancelRun } from '../endings/stop-run.ts';
+import { expandFirst } from '../finish.ts';
 import { settleRequest } from '../requests/duplicates.ts';
 import { failIfOverdue } from '../run-deadline.ts';
 import type { CommandOf } from '../../spec/commands.ts';

@@ -1,5 +1,5 @@
 /**
- * Decides whether a run that is cancelled or failed early runs its clean-up modules. `finish.ts`
+ * Decides whether a run that is cancelled or failed early runs its clean-up modules. `stop-run.ts`
  * gathers the facts and applies the outcome.
  */
 

@@ -1,5 +1,5 @@
 /**
- * Decides the result of a run that has no work left. `finish.ts` gathers the facts and applies the
+ * Decides the result of a run that has no work left. `end-run.ts` gathers the facts and applies the
  * outcome.
  */
 

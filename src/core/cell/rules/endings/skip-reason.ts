@@ -1,5 +1,5 @@
 /**
- * Decides whether the note of a skipped module names its condition or a dependency. `finish.ts`
+ * Decides whether the note of a skipped module names its condition or a dependency. `skip-notes.ts`
  * gathers the facts and writes the note.
  */
 

@@ -12,7 +12,8 @@ import { NODE_UNAVAILABLE, nodeOfItem } from '../../state/lists/node-lists.ts';
 import { setOutcome } from '../../state/mutate.ts';
 import { NOTE_CODES } from '../../state/notes/note-codes.ts';
 import { moduleAt, type CellState, type ModuleRecord } from '../../state/state.ts';
-import { endModule, maybeEndRun } from '../finish.ts';
+import { endModule } from '../finish.ts';
+import { maybeEndRun } from '../endings/end-run.ts';
 import { ownFailure } from '../executions/outcome.ts';
 import { obstacleOf, type Obstacle } from './matching-nodes.ts';
 

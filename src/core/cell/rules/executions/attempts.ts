@@ -6,7 +6,9 @@ import { sizeText } from '../../../text/size.ts';
 import { logOf } from '../../state/files/execution-log.ts';
 import type { Fence, NodeId } from '../../../lib/ids.ts';
 import { specOf } from '../../state/accessors.ts';
-import { endModule, maybeEndRun, moduleEvent } from '../finish.ts';
+import { endModule } from '../finish.ts';
+import { maybeEndRun } from '../endings/end-run.ts';
+import { moduleEvent } from '../endings/close-module.ts';
 import {
   DECLINED_WAIT_MS,
   ERROR_CODE_LENGTH_MAX,

@@ -9,7 +9,7 @@ import { isAwaitedWhileStopping } from '../../state/scheduling/permits.ts';
 import { isFinal, type CellState, type ModuleRecord } from '../../state/state.ts';
 import { awaitsCondition } from '../../state/waves.ts';
 import type { CellEvent, Outcome, ResultItem } from '../../spec/types.ts';
-import { moduleEvent } from '../finish.ts';
+import { moduleEvent } from '../endings/close-module.ts';
 import { forgetDerived } from '../partitions/foreign-results.ts';
 import { withFailedValues } from './outcome.ts';
 

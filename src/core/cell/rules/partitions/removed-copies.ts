@@ -19,7 +19,7 @@ import {
   type ModuleRecord,
   type RunRecord,
 } from '../../state/state.ts';
-import { cancelRun } from '../finish.ts';
+import { cancelRun } from '../endings/stop-run.ts';
 import { pauseOnce } from '../pause.ts';
 import { awaitsRepair } from '../../retention/failed-jobs.ts';
 

@@ -7,7 +7,7 @@ import type { CellEvent } from '../../spec/types.ts';
 import { liveRunsWith } from '../../state/accessors.ts';
 import type { CellState, RunRecord } from '../../state/state.ts';
 import { isDelayed } from '../../waits/status.ts';
-import { cancelRun } from '../finish.ts';
+import { cancelRun } from '../endings/stop-run.ts';
 import { requestKeyOf } from '../../state/backlog/backlog.ts';
 import { runOfJob } from '../../backlog/job-run.ts';
 import { isStillDelayed, replaceStored } from '../backlog/promote.ts';

@@ -4,7 +4,7 @@
  */
 import { wouldRepeatFailure } from '../../state/lineage/triggered-work.ts';
 import { mutant } from '../../../lib/mutants.ts';
-import { cancelRun } from '../finish.ts';
+import { cancelRun } from '../endings/stop-run.ts';
 import { holdRun, releaseRun } from './hold.ts';
 import { applyPause } from '../pause.ts';
 import { sentence } from '../../spec/sentences.ts';

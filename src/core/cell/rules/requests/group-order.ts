@@ -7,7 +7,7 @@
 import type { RunNumber } from '../../../lib/ids.ts';
 import { mutant } from '../../../lib/mutants.ts';
 import { hasEffects, liveClaims } from '../../state/accessors.ts';
-import { cancelRun } from '../finish.ts';
+import { cancelRun } from '../endings/stop-run.ts';
 import { firstOf, groupKeyOf, sortGroup } from '../../state/scheduling/groups.ts';
 import { originOf, TRIGGER_ORIGIN_MIN } from '../../state/lineage/lineage.ts';
 import { editRun } from '../../state/mutate.ts';

@@ -13,7 +13,7 @@ import {
 } from '../../state/state.ts';
 import { announceQueued } from '../../state/trigger-runs.ts';
 import { restPhase } from '../../state/waves.ts';
-import { moduleEvent, stopClaims } from '../finish.ts';
+import { moduleEvent, stopClaims } from '../endings/close-module.ts';
 
 /** Stops the executions of a run, and takes it out of its concurrency group. */
 export function holdRun(

@@ -5,7 +5,7 @@
  */
 import { RERUN_EFFECTS_LENGTH_MAX } from '../../../../records/limits.ts';
 import { mutant } from '../../../lib/mutants.ts';
-import { cancelRun } from '../finish.ts';
+import { cancelRun } from '../endings/stop-run.ts';
 import { applyPause } from '../pause.ts';
 import { sentence } from '../../spec/sentences.ts';
 import type { CellEvent } from '../../spec/types.ts';

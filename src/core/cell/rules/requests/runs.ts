@@ -5,7 +5,7 @@ import { type Applied, ok, rejected, rejectedAsFinal } from '../../spec/reply.ts
 import type { CellEvent } from '../../spec/types.ts';
 import { recordCancel } from '../../state/requests/facts.ts';
 import { type CellState, isRunFinal } from '../../state/state.ts';
-import { cancelRun } from '../finish.ts';
+import { cancelRun } from '../endings/stop-run.ts';
 import { expireResults, removeRun, retire } from '../retention.ts';
 import { isDeletedElsewhere, keep } from '../../retention/kept.ts';
 import { recordOverride } from '../../retention/overrides.ts';

@@ -14,7 +14,8 @@ import { arrivalOf, uploadOf } from '../../state/requests/uploads.ts';
 import { streamEvent } from '../streams/commands.ts';
 import { newRow } from '../../tables/table.ts';
 import { decodeValue, encodeValue } from '../../tables/values.ts';
-import { endModule, maybeEndRun } from '../finish.ts';
+import { endModule } from '../finish.ts';
+import { maybeEndRun } from '../endings/end-run.ts';
 import { ownFailure } from '../executions/outcome.ts';
 
 /** A row without a run is kept for this long, because the first report precedes the submission. */

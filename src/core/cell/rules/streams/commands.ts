@@ -1,6 +1,8 @@
 /** The commands `stream`, `delivered` and `outOfSpace`. See ../../streams/DESIGN.md. */
 import { isDelivered } from '../../state/files/delivery.ts';
-import { failList, maybeEndRun, moduleEvent } from '../finish.ts';
+import { failList } from '../lists/revise.ts';
+import { maybeEndRun } from '../endings/end-run.ts';
+import { moduleEvent } from '../endings/close-module.ts';
 import { isEnding } from '../run-deadline.ts';
 import type { CommandOf } from '../../spec/commands.ts';
 import type { CellEvent } from '../../spec/events.ts';

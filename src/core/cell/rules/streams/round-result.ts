@@ -3,7 +3,7 @@ import { mutant } from '../../../lib/mutants.ts';
 import { own } from '../../../lib/own.ts';
 import { isUnchecked } from '../../state/files/delivery.ts';
 import { hasUncheckedOutputs } from '../../streams/window.ts';
-import { moduleEvent } from '../finish.ts';
+import { moduleEvent } from '../endings/close-module.ts';
 import { invalidateOne, invalidateProblem } from '../invalidate.ts';
 import { forgetResult } from '../reuse/cache.ts';
 import type { CellEvent } from '../../spec/events.ts';
