@@ -88,15 +88,11 @@ export async function firewallCheck(port: number, path: string): Promise<Check> 
       `not checked on this system; allow incoming connections to TCP ${port}`,
     );
   const verdict = await checkFirewall({ port, protocol: 'tcp' }, firewallHost(path));
-  if (verdict === undefined) return pass('firewall', 'ufw, firewalld and nftables are not in use');
+  if (verdict === undefined) return pass('firewall', 'neither ufw nor firewalld is in use');
   const { firewall, state, command } = verdict;
   if (state === 'open') return pass('firewall', `${firewall} admits TCP ${port}`);
-  const persist =
-    firewall === 'nftables'
-      ? '\nTo keep the rule after a reboot, add it to /etc/nftables.conf.'
-      : '';
   if (state === 'blocked')
-    return fail('firewall', `${firewall} blocks TCP ${port}`, `Run: ${command}${persist}`);
+    return fail('firewall', `${firewall} blocks TCP ${port}`, `Run: ${command}`);
   const why = process.geteuid?.() === 0 ? 'could not be interpreted' : 'are readable only by root';
   return warn(
     'firewall',

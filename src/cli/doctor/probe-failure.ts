@@ -37,7 +37,7 @@ export function explainFailure(
         `\n  ${`${firewall}:`.padEnd(10)} ${command({ port, protocol: 'tcp' })}`,
     )
     .join('');
-  const open = `open the port on ${host}. \`skein doctor\` there prints the exact command, usually:${commands}`;
+  const open = `open the port on ${host}. The command is usually:${commands}`;
   const compare = "`skein doctor` on the node's host shows its addresses";
   const explanations: Record<ProbeFailure, readonly [detail: string, advice: string]> = {
     unresolved: [

@@ -1,11 +1,14 @@
-/** Checks whether the host's firewall (ufw, firewalld or nftables) admits a port. It changes nothing. */
+/** Checks whether the host's firewall (ufw or firewalld) admits a port. It changes nothing. */
 import { readFile } from 'node:fs/promises';
-import { shellQuote } from '../../core/text/shell-quote.ts';
 import { runProgram } from '../../process/run-program.ts';
-import { blockingChains, type Port } from './nftables.ts';
+
+export interface Port {
+  readonly port: number;
+  readonly protocol: 'tcp' | 'udp';
+}
 
 export interface FirewallVerdict {
-  readonly firewall: 'ufw' | 'firewalld' | 'nftables';
+  readonly firewall: 'ufw' | 'firewalld';
   /** `unknown` means that the rules are readable only by root, or cannot be interpreted. */
   readonly state: 'open' | 'blocked' | 'unknown';
   /** The command that opens the port. */
@@ -24,14 +27,14 @@ export interface FirewallHost {
 }
 
 const COMMAND_MS_MAX = 5000;
-const OUTPUT_BYTES_MAX = 32 * 1024 * 1024;
+const OUTPUT_BYTES_MAX = 1024 * 1024;
 
 export const openCommands = {
   ufw: ({ port, protocol }: Port): string => `sudo ufw allow ${port}/${protocol}`,
   firewalld: ({ port, protocol }: Port): string =>
     `sudo firewall-cmd --permanent --add-port=${port}/${protocol} && sudo firewall-cmd --reload`,
-  nftables: ({ port, protocol }: Port, chain = 'inet filter input'): string =>
-    `sudo nft insert rule ${chain} ${protocol} dport ${port} accept`,
+  nftables: ({ port, protocol }: Port): string =>
+    `sudo nft insert rule inet filter input ${protocol} dport ${port} accept`,
 };
 
 export function firewallHost(path: string): FirewallHost {
@@ -47,15 +50,12 @@ export function firewallHost(path: string): FirewallHost {
   };
 }
 
-/**
- * Returns the verdict of the first active firewall, or undefined if there is none. nftables is
- * last, because the other two store their rules in it and would overwrite a change made there.
- */
+/** Returns the verdict of the first active firewall, or undefined if there is none. */
 export async function checkFirewall(
   port: Port,
   host: FirewallHost,
 ): Promise<FirewallVerdict | undefined> {
-  return (await ufw(port, host)) ?? (await firewalld(port, host)) ?? (await nftables(port, host));
+  return (await ufw(port, host)) ?? (await firewalld(port, host));
 }
 
 async function ufw(port: Port, host: FirewallHost): Promise<FirewallVerdict | undefined> {
@@ -110,19 +110,4 @@ async function firewalld(port: Port, host: FirewallHost): Promise<FirewallVerdic
   // A rich rule or a named service may admit the port too.
   const mayBeOpen = zone.stdout.includes(`port="${port.port}"`) || /\bskein\b/.test(zone.stdout);
   return { ...verdict, state: isOpen ? 'open' : mayBeOpen ? 'unknown' : 'blocked' };
-}
-
-async function nftables(port: Port, host: FirewallHost): Promise<FirewallVerdict | undefined> {
-  const listed = await host.run('nft', ['--json', 'list', 'ruleset']);
-  if (listed === undefined) return undefined;
-  const chains = listed.ok ? blockingChains(listed.stdout, port) : undefined;
-  if (chains === undefined)
-    return { firewall: 'nftables', state: 'unknown', command: openCommands.nftables(port) };
-  return {
-    firewall: 'nftables',
-    state: chains.length === 0 ? 'open' : 'blocked',
-    command: chains
-      .map((chain) => openCommands.nftables(port, chain.map(shellQuote).join(' ')))
-      .join(' && '),
-  };
 }

@@ -1,9 +1,7 @@
-/** Tests the interpretation of firewall rules. The nftables rules are loaded into a real kernel. */
+/** Tests the interpretation of firewall rules. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { attempt, run } from '../../../../sim/hosts/shell.ts';
 import { checkFirewall } from '../../../../src/io/diagnosis/firewall.ts';
-import { blockingChains } from '../../../../src/io/diagnosis/nftables.ts';
 
 const port = { port: 9000, protocol: 'tcp' } as const;
 
@@ -53,36 +51,4 @@ test("the firewall check reads the open ports of firewalld's default zone", asyn
     state: 'blocked',
     command: 'sudo firewall-cmd --permanent --add-port=9000/tcp && sudo firewall-cmd --reload',
   });
-});
-
-const skip =
-  attempt('unshare', ['--net', 'nft', 'list', 'ruleset']).code !== 0 &&
-  'needs nft, and permission to create a network namespace';
-
-test('the firewall check evaluates nftables rules, sets, maps and jumps', { skip }, () => {
-  const usual =
-    'policy drop; iif lo accept; ct state established,related accept; ip protocol icmp accept; icmpv6 type echo-request accept; tcp dport 22 accept';
-  for (const [rules, isBlocked] of [
-    ['policy accept', false],
-    [usual, true],
-    [`${usual}; udp dport 9000 accept`, true],
-    [`${usual}; tcp dport { 80, 8990-9010 } accept`, false],
-    [`${usual}; tcp dport @ports counter accept`, false],
-    [`${usual}; ip saddr 10.0.0.0/8 accept`, false],
-    [`${usual}; ct state vmap { invalid : drop, new : jump other }`, false],
-    ['ip saddr 10.0.0.9 drop', false],
-    ['tcp dport != 22 reject', true],
-  ] as const) {
-    const ruleset = `table inet t {
-      set ports { type inet_service; elements = { 9000 }; }
-      chain other { tcp dport 9000 accept; }
-      chain in { type filter hook input priority 0; ${rules}; }
-    }\n`;
-    const json = run(
-      'unshare',
-      ['--net', 'sh', '-c', 'nft -f - && nft --json list ruleset'],
-      ruleset,
-    );
-    assert.deepEqual(blockingChains(json, port), isBlocked ? [['inet', 't', 'in']] : [], rules);
-  }
 });
