@@ -1,6 +1,6 @@
 # The image of one Skein node. It works with BuildKit and the classic builder. See docs/cluster/docker.md.
 #
-# BASE_IMAGE is any image with Node.js 22 or later. BUILD_IMAGE also needs npm.
+# BASE_IMAGE is any image with Node.js 22.21, 24.5 or later. BUILD_IMAGE also needs npm.
 ARG BASE_IMAGE=node:24-slim
 ARG BUILD_IMAGE=${BASE_IMAGE}
 

@@ -42,7 +42,7 @@ function tarballManifest() {
     // They are optional so that npm selects one for the platform, and can do without it offline.
     optionalDependencies: esbuild.optionalDependencies,
     // Unlike a checkout, the tarball does not bring its own Node.js.
-    engines: { node: '>=22' },
+    engines: { node: '^22.21.0 || >=24.5.0' },
   };
 }
 

@@ -115,9 +115,8 @@ test('no file contains a package registry URL or a machine-specific path', () =>
   );
 });
 
-test('the code avoids functions that are missing or broken in Node.js 22.0', () => {
-  const newer =
-    /\b(?:URL\.parse|Promise\.try|RegExp\.escape|Error\.isError|globSync)\(|\.(?:glob|matchesGlob)\(/;
+test('the code avoids functions that are missing in Node.js 22', () => {
+  const newer = /\b(?:Promise\.try|RegExp\.escape|Error\.isError)\(/;
   const program = sources.filter(({ file }) => file.startsWith('src/'));
   assert.deepEqual(linesWith(program, newer), []);
 });

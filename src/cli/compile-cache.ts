@@ -19,8 +19,7 @@ const INSTALLATION_NAME = /^v\d+\.\d+\.\d+(?:-\w+)?-\d+$/;
  */
 export function useCompileCache(script: string): void {
   const directory = compileCacheDirectory(script, process.env);
-  // Node.js before 22.8 lacks this function.
-  if (directory !== undefined) module.enableCompileCache?.(directory);
+  if (directory !== undefined) module.enableCompileCache(directory);
 }
 
 /** Returns the cache directory for this installation and Node.js version, if there is a safe one. */

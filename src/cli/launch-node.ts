@@ -32,8 +32,8 @@ export function nodeLauncher(onAssembled?: () => void): StartNode {
         if (isProcessPrepared) return;
         isProcessPrepared = true;
         onAssembled?.();
-        // A node may be killed, so it saves the cache now. Node.js before 22.10 lacks this function.
-        module.flushCompileCache?.();
+        // A node may be killed, so it saves the cache now.
+        module.flushCompileCache();
         // These change V8 flags. Code that is saved afterwards would be rejected at the next start.
         tuneGcForBuffers();
         releaseMemoryWhenIdle();

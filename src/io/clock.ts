@@ -68,13 +68,9 @@ function settler(): Clock['settle'] {
   };
 }
 
-/**
- * Returns the event loop's iteration count. Before Node.js 22.8 the count is unavailable and the
- * result is NaN, so no two calls appear to be in the same iteration.
- */
+/** Returns the event loop's iteration count. */
 function turnOfLoop(): number {
-  const { uvMetricsInfo } = performance.nodeTiming as Partial<typeof performance.nodeTiming>;
-  return uvMetricsInfo?.loopCount ?? NaN;
+  return performance.nodeTiming.uvMetricsInfo.loopCount;
 }
 
 function setTimer(delayMs: number, callback: () => void): Timer {

@@ -3,7 +3,7 @@
  * the archive's length is then known in advance. Zip64 (APPNOTE 6.3.10) allows more than 65,535
  * files and more than 4 GiB.
  */
-import zlib from 'node:zlib';
+import { crc32 } from 'node:zlib';
 
 export interface ZipEntry {
   /** The path with `/` as the separator. A directory ends with `/`. */
@@ -27,21 +27,6 @@ const VERSION_64 = 45;
 const MADE_ON_UNIX = 0x0300;
 const FOLDER = 0x10;
 const TIME_BYTES = 9;
-
-/** The type declarations include `zlib.crc32`, but Node.js 22.0 and 22.1 lack it. */
-const crc32 = (zlib as { readonly crc32?: typeof ownCrc32 }).crc32 ?? ownCrc32;
-
-/**
- * Computes a CRC-32 on Node.js versions without `zlib.crc32`. This fallback is eight times slower.
- */
-export function ownCrc32(bytes: Uint8Array, before = 0): number {
-  let crc = ~before;
-  for (const byte of bytes) {
-    crc ^= byte;
-    for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ (crc & 1 ? 0xedb88320 : 0);
-  }
-  return ~crc >>> 0;
-}
 
 interface Written {
   readonly entry: ZipEntry;

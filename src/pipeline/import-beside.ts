@@ -5,9 +5,6 @@ import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { importModule } from './import-module.ts';
 
-/** Node.js has these hooks from version 22.15. */
-export const canImportBeside = typeof Module.registerHooks === 'function';
-
 /** A package such as pino resolves its plugins from the file that calls it. */
 export async function importBeside(file: string, source: string): Promise<unknown> {
   const own = pathToFileURL(path.join(path.dirname(file), `.skein-${randomUUID()}.mjs`)).href;

@@ -15,7 +15,7 @@ import { bundleFailed } from './files/bundles/build.ts';
 import { isFile } from './reusable/load.ts';
 import { decodeText } from './text/decode-text.ts';
 import { refuseFile } from './text/problems.ts';
-import { canImportBeside, importBeside } from './import-beside.ts';
+import { importBeside } from './import-beside.ts';
 import { importModule } from './import-module.ts';
 import { inPlacePlugin, tasksPlugin } from './load-tasks.ts';
 import { installedPlugins } from './files/bundles/npm/installed-plugins.ts';
@@ -34,7 +34,7 @@ export async function importScript(file: string): Promise<Record<string, unknown
   if (!(await isFile(absolute))) refuseFile(file, 'no such file');
   const { code, hasTasks } = await bundleScript(absolute);
   const load = (): Promise<unknown> =>
-    hasTasks && canImportBeside ? importBeside(absolute, code) : importFromTemporaryFile(code);
+    hasTasks ? importBeside(absolute, code) : importFromTemporaryFile(code);
   const advice = hasTasks && code.includes('process.env') ? WITHOUT_SECRETS : '';
   const before = process.sourceMapsEnabled;
   process.setSourceMapsEnabled(true);

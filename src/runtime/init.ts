@@ -60,7 +60,7 @@ export interface NodePorts {
   readonly executor: Executor;
   readonly blobs: BlobStore;
   readonly sealer: Sealer;
-  /** Undefined if the platform has no compressor. Files are then sent and received uncompressed. */
+  /** Tests may leave it out, so that files travel in their full size. */
   readonly compressor: Compressor | undefined;
   /**
    * Evaluates `if` conditions that refer to results and outputs. If it is undefined, modules with

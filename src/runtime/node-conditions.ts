@@ -48,8 +48,6 @@ export type ConditionCode =
   | 'key-unconfirmed'
   /** A node's disk was restored from an older copy, such as an image or a snapshot. */
   | 'older-state'
-  /** The node runs on a version of Node.js that can give wrong results. */
-  | 'nodejs-bug'
   /** The node's data directory was written by `skein restore --rehearse`. */
   | 'rehearsal'
   /** The node has reached none of its `--bootstrap` addresses, and has met no other node. */
@@ -136,7 +134,6 @@ export class NodeConditions {
 function logLevelOf(code: ConditionCode): NoteLevel {
   // Each bootstrap address has had a warning of its own.
   if (code === 'bootstrap-failed') return 'debug';
-  if (code === 'nodejs-bug') return 'warn';
   if (code === 'older-state') return 'error';
   return isNotice({ code }) ? 'info' : 'error';
 }

@@ -50,7 +50,7 @@ import type { Observer } from '../ports/observer.ts';
 import { NodeConditions } from '../runtime/node-conditions.ts';
 import type { StopMode } from './running-node.ts';
 import { detectGroupKill } from '../executor/capabilities/group-kill.ts';
-import { jsonParseBug } from './json-parse-bug.ts';
+import { refuseJsonParseBug } from './json-parse-bug.ts';
 
 /**
  * A default node name ends with this many characters of the node ID. They are taken from the end of
@@ -137,6 +137,7 @@ export async function settle(
   extras: StartExtras,
   opened: Array<() => unknown>,
 ): Promise<Basis> {
+  refuseJsonParseBug();
   const { observer } = extras;
   const shareRoots = sharesByName(
     Object.entries(options.shares ?? {}).map((share) => parseShare(share.join('='), 'shares')),
@@ -178,8 +179,6 @@ export async function settle(
   const clock = realClock();
   const troubles = new NodeConditions(clock, observer);
   if (isRehearsal) troubles.report('rehearsal', REHEARSAL_TEXT);
-  const runtimeBug = jsonParseBug();
-  if (runtimeBug !== '') troubles.report('nodejs-bug', runtimeBug);
   const offered = offeredResources(options.slots, options.reserve, options.memory);
   const { slots, why } = slotsAllowed(offered.slots);
   if (why !== '') troubles.report('slots-limited', why);

@@ -133,7 +133,7 @@ test('prints the required version if no newer Node.js is available', { skip }, a
     assert.deepEqual(await ended, [2, null]);
     assert.match(
       output(),
-      /^skein needs Node\.js 22 or later, but this is \d+\.\d+\.\d+: [^\n]+\n$/,
+      /^skein needs Node\.js 22\.21, 24\.5 or later, but this is \d+\.\d+\.\d+: [^\n]+\n$/,
     );
   }
 });

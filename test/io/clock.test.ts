@@ -56,24 +56,17 @@ test('nested clock callbacks run in the same event loop iteration without starvi
   assert.ok(rounds > 1);
 });
 
-test(
-  'work scheduled at the end of an event loop iteration finishes before the next event',
-  {
-    skip:
-      performance.nodeTiming.uvMetricsInfo === undefined && 'needs Node.js 24, which counts turns',
-  },
-  async () => {
-    const clock = realClock();
-    const order: string[] = [];
-    await new Promise<void>((resolve) => {
-      setTimeout(() => {
-        clock.settle(() => order.push('settled'));
-        setImmediate(() => {
-          setImmediate(() => (order.push('next event'), resolve()));
-          clock.defer(() => clock.settle(() => order.push('result')));
-        });
-      }, 1);
-    });
-    assert.deepEqual(order, ['settled', 'result', 'next event']);
-  },
-);
+test('work scheduled at the end of an event loop iteration finishes before the next event', async () => {
+  const clock = realClock();
+  const order: string[] = [];
+  await new Promise<void>((resolve) => {
+    setTimeout(() => {
+      clock.settle(() => order.push('settled'));
+      setImmediate(() => {
+        setImmediate(() => (order.push('next event'), resolve()));
+        clock.defer(() => clock.settle(() => order.push('result')));
+      });
+    }, 1);
+  });
+  assert.deepEqual(order, ['settled', 'result', 'next event']);
+});

@@ -8,8 +8,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import test, { type TestContext } from 'node:test';
-import { crc32 } from 'node:zlib';
-import { ownCrc32, zip, zipLength, type ZipEntry } from '../../src/io/zip.ts';
+import { zip, zipLength, type ZipEntry } from '../../src/io/zip.ts';
 
 const changed = new Date('2026-03-01T12:34:57Z');
 
@@ -103,9 +102,4 @@ test("aborts writing a ZIP archive if a file's size differs from the declared si
     bytesOf([{ ...entry('a', 'text'), size: 5 }]),
     /a is 4 bytes long, expected 5/,
   );
-});
-
-test('the fallback CRC-32 for older Node.js versions matches the built-in implementation', () => {
-  const [one, other] = [Buffer.from('some text'), Buffer.from([0, 255, 7])];
-  assert.equal(ownCrc32(other, ownCrc32(one)), crc32(other, crc32(one)));
 });

@@ -30,7 +30,6 @@ import {
 import { isolationChecks } from './isolation-checks.ts';
 import { checkKey } from './key-check.ts';
 import { neighbourChecks } from './neighbour-checks.ts';
-import { nodejsChecks } from './nodejs-check.ts';
 import { peerChecks, type Peer } from './peer-checks.ts';
 import { programChecks } from './program-checks.ts';
 import { shareChecks } from '../../features/shares/cli/share-checks.ts';
@@ -109,7 +108,6 @@ export async function examine(io: CliIo, init: ExamineInit): Promise<Check[]> {
         });
   return [
     versionsCheck(node?.status.node),
-    ...nodejsChecks(node?.status.troubles),
     config,
     running,
     keyCheck,

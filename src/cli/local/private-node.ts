@@ -75,7 +75,7 @@ async function serve(onAssembled?: () => void): Promise<void> {
           saved = save(cacheDir, source, request, saving.signal);
         });
       onAssembled?.();
-      module.flushCompileCache?.();
+      module.flushCompileCache();
       // These change V8 flags. Code that is saved afterwards would be rejected at the next start.
       tuneGcForBuffers();
       optimiseLater();

@@ -20,6 +20,7 @@ const notices = new Set([
   'kept-awake',
   'going-to-sleep',
   'rehearsal',
+  // Only a node of 0.7.0 reports this one.
   'nodejs-bug',
   'older-state',
   'bootstrap-failed',

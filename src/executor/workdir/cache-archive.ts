@@ -76,7 +76,7 @@ export async function packCache(
             output,
             search,
             packages,
-            ...compressing(),
+            compressing(),
             createWriteStream(archive, { mode: 0o600 }),
           ]),
       });
@@ -219,16 +219,10 @@ async function isThere(file: string): Promise<boolean> {
   );
 }
 
-function hasZstd(): boolean {
-  // The type declarations always include zstd, but Node.js 22.0 to 22.14 lacks it.
-  return (zlib.createZstdCompress as unknown) !== undefined;
-}
-
 /** Uses the fastest zstd level. The next levels take 50 % longer and save only 10 % more. */
-function compressing(): zlib.ZstdCompress[] {
-  if (!hasZstd()) return [];
+function compressing(): zlib.ZstdCompress {
   const params = { [zlib.constants.ZSTD_c_compressionLevel]: 1 };
-  return [zlib.createZstdCompress({ chunkSize: PIPE_BYTES, params })];
+  return zlib.createZstdCompress({ chunkSize: PIPE_BYTES, params });
 }
 
 function readContent(archive: string): Readable {
@@ -238,8 +232,6 @@ function readContent(archive: string): Readable {
 
 async function decompressing(archive: string): Promise<zlib.ZstdDecompress[]> {
   if ((await firstWord(archive)) !== ZSTD_MARK) return [];
-  if (!hasZstd())
-    throw new Error('it is compressed with zstd, which this version of Node.js does not support');
   return [zlib.createZstdDecompress({ chunkSize: PIPE_BYTES })];
 }
 

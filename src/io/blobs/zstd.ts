@@ -1,7 +1,4 @@
-/**
- * Compresses blob data with the zstd support built into Node.js 22.15, 23.8 and later. On older
- * versions, the node neither sends nor receives compressed data.
- */
+/** Compresses blob data with the zstd support built into Node.js. */
 import zlib from 'node:zlib';
 import { SAVING_MIN, type Compressor } from '../../ports/compressor.ts';
 import { BLOB_PIECE_BYTES } from '../../protocol/limits.ts';
@@ -16,10 +13,7 @@ const LEVEL = 1;
 /** The smallest output buffer that zlib accepts. */
 const CHUNK_BYTES_MIN = 64;
 
-/** Returns undefined if this version of Node.js has no zstd. */
-export function zstdCompressor(): Compressor | undefined {
-  // The type declarations include zstd, but Node.js 22.0 to 22.14 lacks it.
-  if ((zlib.zstdCompress as unknown) === undefined) return undefined;
+export function zstdCompressor(): Compressor {
   const { ZSTD_c_compressionLevel, ZSTD_c_windowLog, ZSTD_d_windowLogMax } = zlib.constants;
   const compressing = { [ZSTD_c_compressionLevel]: LEVEL, [ZSTD_c_windowLog]: WINDOW_LOG };
   const undoing = { [ZSTD_d_windowLogMax]: WINDOW_LOG };

@@ -184,11 +184,7 @@ function Drain({ nodeId, name }: { nodeId: string; name: string }) {
 }
 
 /** These leave the cluster healthy, but no option has asked for them. */
-const SHOWN_NOTICES: ReadonlySet<string> = new Set([
-  'older-state',
-  'bootstrap-failed',
-  'nodejs-bug',
-]);
+const SHOWN_NOTICES: ReadonlySet<string> = new Set(['older-state', 'bootstrap-failed']);
 
 function conditions(): Problem[] {
   return (status.value?.troubles ?? [])
@@ -206,8 +202,7 @@ function conditions(): Problem[] {
 }
 
 function conditionActions(code: string, nodeId: string, name: string): Problem['actions'] {
-  if (code === 'bootstrap-failed' || code === 'nodejs-bug')
-    return <InlineCodeText text="Run `skein doctor` on its host" />;
+  if (code === 'bootstrap-failed') return <InlineCodeText text="Run `skein doctor` on its host" />;
   if (code === 'older-state') return <span class="muted small">Nothing to repair</span>;
   return <Drain nodeId={nodeId} name={name} />;
 }

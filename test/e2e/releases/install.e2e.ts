@@ -111,7 +111,7 @@ function runsTypeScriptFunction(command: string): Promise<void> {
 async function rejectsOldNode(command: string): Promise<void> {
   const program = realpathSync(command);
   const library = path.join(program, '../index.js');
-  const sentence = /skein needs Node\.js 22 or later, but this is /;
+  const sentence = /skein needs Node\.js 22\.21, 24\.5 or later, but this is /;
   await assert.rejects(
     run(old!, [program, 'status'], { env }),
     (error: Error & { stderr: string }) => {

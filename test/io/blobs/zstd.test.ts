@@ -9,14 +9,11 @@ import test from 'node:test';
 import zlib from 'node:zlib';
 import fc from 'fast-check';
 import { zstdCompressor } from '../../../src/io/blobs/zstd.ts';
-import type { Compressor } from '../../../src/ports/compressor.ts';
 import { isSkeinError } from '../../../src/errors.ts';
 import { BLOB_PIECE_BYTES } from '../../../src/protocol/limits.ts';
 import { decodePiece, encodePiece } from '../../../src/protocol/blobs/piece-codec.ts';
 
-const found = zstdCompressor();
-const skip = found === undefined ? 'needs a Node.js with zstd, such as 24' : false;
-const zstd = found as Compressor;
+const zstd = zstdCompressor();
 const source = readFileSync(
   new URL('../../../src/runtime/blobs/transfer/fetch.ts', import.meta.url),
 );
@@ -45,85 +42,77 @@ const anyBytes = fc.oneof(
     .map((length) => new Uint8Array(randomBytes(length))),
 );
 
-test(
-  'compressed data round-trips both directly and inside a message [full]',
-  { skip },
-  async () => {
-    await fc.assert(
-      fc.asyncProperty(anyBytes, async (bytes) => {
-        const compressed = await compress(bytes);
-        if (compressed === undefined) return;
-        assert.ok(compressed.byteLength <= (bytes.byteLength * 7) / 8);
-        const message = encodePiece({
-          type: 'piece',
-          id: 5,
-          offset: 0,
-          total: bytes.byteLength,
-          bytes: compressed,
-          rawBytes: bytes.byteLength,
-        });
-        const piece = decodePiece(message);
-        const back = zstd.decompress(piece.bytes, piece.rawBytes!);
-        assert.ok(back !== undefined && Buffer.from(back).equals(bytes));
-      }),
-      { numRuns: 200 },
-    );
-  },
-);
+test('compressed data round-trips both directly and inside a message [full]', async () => {
+  await fc.assert(
+    fc.asyncProperty(anyBytes, async (bytes) => {
+      const compressed = await compress(bytes);
+      if (compressed === undefined) return;
+      assert.ok(compressed.byteLength <= (bytes.byteLength * 7) / 8);
+      const message = encodePiece({
+        type: 'piece',
+        id: 5,
+        offset: 0,
+        total: bytes.byteLength,
+        bytes: compressed,
+        rawBytes: bytes.byteLength,
+      });
+      const piece = decodePiece(message);
+      const back = zstd.decompress(piece.bytes, piece.rawBytes!);
+      assert.ok(back !== undefined && Buffer.from(back).equals(bytes));
+    }),
+    { numRuns: 200 },
+  );
+});
 
-test('source code is compressed, but random or empty input is not', { skip }, async () => {
+test('source code is compressed, but random or empty input is not', async () => {
   const compressed = await compress(source);
   assert.ok(compressed !== undefined && compressed.byteLength < source.byteLength / 2);
   for (const length of [0, 1, 100, BLOB_PIECE_BYTES])
     assert.equal(await compress(randomBytes(length)), undefined, `${length} random bytes`);
 });
 
-test(
-  'a corrupt compressed message either fails to decompress or yields exactly its declared size',
-  { skip },
-  async () => {
-    const bytes = source.subarray(0, 5000);
-    const compressed = (await compress(bytes))!;
-    const message = encodePiece({
-      type: 'piece',
-      id: 5,
-      offset: 0,
-      total: bytes.byteLength,
-      bytes: compressed,
-      rawBytes: bytes.byteLength,
-    });
-    let wrong = 0;
-    fc.assert(
-      fc.property(
-        fc.nat(message.byteLength - 1),
-        fc.integer({ min: 1, max: 255 }),
-        fc.constantFrom('change', 'cut', 'append'),
-        (at, byte, how) => {
-          const changed =
-            how === 'cut'
-              ? message.slice(0, at)
-              : how === 'append'
-                ? Uint8Array.from([...message, byte])
-                : message.slice();
-          if (how === 'change') changed[at]! ^= byte;
-          try {
-            const piece = decodePiece(changed);
-            if (piece.rawBytes === null) return;
-            const back = zstd.decompress(piece.bytes, piece.rawBytes);
-            if (back === undefined) return void (wrong += 1);
-            assert.equal(back.byteLength, piece.rawBytes);
-          } catch (error) {
-            assert.ok(isSkeinError(error, 'FRAME_INVALID'), String(error));
-          }
-        },
-      ),
-      { numRuns: 1000 },
-    );
-    assert.ok(wrong > 0);
-  },
-);
+test('a corrupt compressed message either fails to decompress or yields exactly its declared size', async () => {
+  const bytes = source.subarray(0, 5000);
+  const compressed = (await compress(bytes))!;
+  const message = encodePiece({
+    type: 'piece',
+    id: 5,
+    offset: 0,
+    total: bytes.byteLength,
+    bytes: compressed,
+    rawBytes: bytes.byteLength,
+  });
+  let wrong = 0;
+  fc.assert(
+    fc.property(
+      fc.nat(message.byteLength - 1),
+      fc.integer({ min: 1, max: 255 }),
+      fc.constantFrom('change', 'cut', 'append'),
+      (at, byte, how) => {
+        const changed =
+          how === 'cut'
+            ? message.slice(0, at)
+            : how === 'append'
+              ? Uint8Array.from([...message, byte])
+              : message.slice();
+        if (how === 'change') changed[at]! ^= byte;
+        try {
+          const piece = decodePiece(changed);
+          if (piece.rawBytes === null) return;
+          const back = zstd.decompress(piece.bytes, piece.rawBytes);
+          if (back === undefined) return void (wrong += 1);
+          assert.equal(back.byteLength, piece.rawBytes);
+        } catch (error) {
+          assert.ok(isSkeinError(error, 'FRAME_INVALID'), String(error));
+        }
+      },
+    ),
+    { numRuns: 1000 },
+  );
+  assert.ok(wrong > 0);
+});
 
-test('decompressing arbitrary bytes does not crash [full]', { skip }, () => {
+test('decompressing arbitrary bytes does not crash [full]', () => {
   fc.assert(
     fc.property(
       fc.boolean(),
@@ -138,7 +127,7 @@ test('decompressing arbitrary bytes does not crash [full]', { skip }, () => {
   );
 });
 
-test('rejects data that decompresses to a size other than the declared one', { skip }, async () => {
+test('rejects data that decompresses to a size other than the declared one', async () => {
   const bytes = new Uint8Array(BLOB_PIECE_BYTES).fill(7);
   const compressed = (await compress(bytes))!;
   assert.ok(zstd.decompress(compressed, BLOB_PIECE_BYTES) !== undefined);
@@ -157,7 +146,7 @@ test('rejects data that decompresses to a size other than the declared one', { s
   assert.ok(process.memoryUsage.rss() - before < 64 * 1024 * 1024, 'nothing of it was undone');
 });
 
-test('rejects a zstd frame whose window size exceeds the limit', { skip }, () => {
+test('rejects a zstd frame whose window size exceeds the limit', () => {
   // The magic number, no content size, the window descriptor, and one final run-length block.
   const length = 1000;
   const block = (length << 3) | (1 << 1) | 1;

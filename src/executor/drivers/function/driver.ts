@@ -19,10 +19,6 @@ const javaScript: Language = {
       '--enable-source-maps',
       // By default, the heap may fill only part of the memory limit, and Node.js aborts beyond that.
       ...(memory > 0 ? [`--max-old-space-size=${Math.ceil(memory / 2 ** 20)}`] : []),
-      // A bundle may require a package's ES module, which needs this flag before Node.js 22.12.
-      ...(npm === undefined || process.features.require_module
-        ? []
-        : ['--experimental-require-module']),
       programPath('host'),
       bundleFile,
       ...(npm === undefined ? [] : [join(npmDirectoryPath(workDir), npm.id)]),

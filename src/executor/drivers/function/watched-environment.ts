@@ -74,8 +74,6 @@ export class WatchedEnvironment {
 }
 
 function isLoadingModule(): boolean {
-  // Node.js before 22.12 cannot tell, so every read counts.
-  if (!('getCallSites' in util)) return true;
   return util
     .getCallSites(FRAMES_MAX, { sourceMap: false })
     .some(
