@@ -1,6 +1,6 @@
 /**
  * Decides which queued calls go to the executor before they have a slot. A stream holds the slot of
- * its first call until all of its calls have left. See "Call streams" in src/executor/DESIGN.md.
+ * its first call until all of its calls have left. See src/executor/drivers/function/DESIGN.md.
  */
 import { filesOf } from '../../core/cell/spec/files/files.ts';
 import { isExclusive } from '../../core/cell/spec/policy.ts';
