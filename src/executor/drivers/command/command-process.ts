@@ -279,7 +279,7 @@ function spawned(
 /**
  * Node.js reports a death by a real-time signal as exit code 0. It reads pending output, or its
  * end, before it waits for the child, so the signal can still be found at that moment. It is
- * reported as a launcher reports it. DESIGN.md lists the cases that this misses.
+ * reported as a launcher reports it. process/DESIGN.md lists the cases that this misses.
  */
 function watchExit(child: ChildProcess, pipe: OutputPipe, onEnd: (end: CommandEnd) => void): void {
   let fatal = 0;

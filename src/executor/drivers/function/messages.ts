@@ -57,7 +57,7 @@ export interface CallHead extends JobHead {
   readonly needsKey?: string;
 }
 
-/** Head of the `stream` message. See "Call streams" in ../../DESIGN.md. */
+/** Head of the `stream` message. See "Call streams" in DESIGN.md. */
 export interface StreamHead {
   /** The path of the named pipe with one byte for each call that may begin. */
   readonly permits: string;

@@ -1,6 +1,6 @@
 /**
  * The supervisor's side of `CallStream`: it begins the jobs of each stream one after the other. See
- * "Call streams" in ../../../DESIGN.md.
+ * "Call streams" in ../DESIGN.md.
  */
 import { trimOldest } from '../../../../core/lib/collections/trim-oldest.ts';
 import type { JobTools } from '../../job.ts';
