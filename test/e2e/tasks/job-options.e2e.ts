@@ -4,11 +4,13 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from 'skein/tasks';
+import { BATCH_JOBS_MAX } from '../../../src/api/job-batches.ts';
 import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
 import type { RunListJson } from '../../../src/http/views/run-lists.ts';
 import { repository } from '../../docs/support/pages.ts';
+import { runCli } from '../support/cli.ts';
 import { scenario } from '../support/scenario.ts';
-import { until } from '../support/until.ts';
+import { PATIENCE_MS, until } from '../support/until.ts';
 import { doubledRoot, echo, failing } from './client-tasks.ts';
 
 const JOBS = `
@@ -20,7 +22,7 @@ export const nightly = task('nightly', { fn: () => {} });
 export default nightly;
 `;
 
-const BUSY_JOBS = 2000;
+const BUSY_JOBS = 8 * BATCH_JOBS_MAX;
 
 const busyTaskOf = (ledger: string): string => `
 import { appendFileSync } from 'node:fs';
@@ -99,28 +101,6 @@ scenario('the options of jobs', { size: 3 }, async (cluster, step) => {
     assert.equal(cli('queue cancel version'), 'cancelled 1 waiting job of the task version\n');
     cli('queue resume');
   });
-
-  await step(
-    'queue cancel takes back the quick calls that have not begun, and stops none',
-    async () => {
-      const ledger = join(cwd, 'ledger');
-      writeFileSync(ledger, '');
-      writeFileSync(join(cwd, 'busy.ts'), busyTaskOf(ledger));
-      cli('trigger add busy.ts --all');
-      const ask = (verb: string) => node.ask('POST', `/api/v1/queue/tasks/busy:${verb}`);
-      await ask('pause');
-      await Promise.all(Array.from({ length: BUSY_JOBS }, () => skein.trigger('busy')));
-      await ask('resume');
-      const count = (mark: string): number => readFileSync(ledger, 'utf8').split(mark).length - 1;
-      await until('some jobs have run', () => count('>') > 100);
-      const { cancelled } = (await ask('cancel')).body as { cancelled: number };
-      const { states = {} } = await leader.get<RunListJson>('/api/v1/runs?name=busy&limit=1');
-      assert.equal(states.ready, undefined);
-      assert.ok(cancelled > 0);
-      await until('the begun jobs have ended', () => count('>') === BUSY_JOBS - cancelled);
-      assert.equal(count('<'), BUSY_JOBS - cancelled);
-    },
-  );
 
   await step('explains a file that needs a secret to load, and an unused schedule', async () => {
     assert.match(deploy(`${JOBS} new URL(process.env.DATABASE_URL);`, 2), /without secrets/);
@@ -273,3 +253,43 @@ scenario('the options of jobs', { size: 3 }, async (cluster, step) => {
     assert.ok(Number(await job.result()) >= delay.getTime());
   });
 });
+
+scenario(
+  'queue cancel takes back the quick calls that have not begun, and stops none',
+  { size: 1 },
+  async (cluster) => {
+    const node = await cluster.leader();
+    const directory = cluster.newDirectory();
+    const [file, ledger] = [join(directory, 'busy.ts'), join(directory, 'ledger')];
+    writeFileSync(ledger, '');
+    writeFileSync(file, busyTaskOf(ledger));
+    const added = await runCli(cluster, [
+      'trigger',
+      'add',
+      file,
+      '--all',
+      '--data-dir',
+      node.dataDir,
+    ]);
+    assert.equal(added.code, 0, added.stderr);
+    const ask = (verb: string) =>
+      node.ask('POST', `/api/v1/queue/tasks/busy:${verb}`, undefined, {}, PATIENCE_MS);
+    await ask('pause');
+    for (let first = 0; first < BUSY_JOBS; first += BATCH_JOBS_MAX) {
+      const jobs = Array.from({ length: BATCH_JOBS_MAX }, (_, at) => ({
+        requestKey: `key-${first + at}`,
+      }));
+      const sent = await node.ask('POST', '/api/v1/triggers/busy:batch', { jobs }, {}, PATIENCE_MS);
+      assert.equal(sent.status, 202, JSON.stringify(sent.body));
+    }
+    await ask('resume');
+    const count = (mark: string): number => readFileSync(ledger, 'utf8').split(mark).length - 1;
+    await until('some jobs have run', () => count('>') > 50);
+    const { cancelled } = (await ask('cancel')).body as { cancelled: number };
+    const { states = {} } = await node.get<RunListJson>('/api/v1/runs?name=busy&limit=1');
+    assert.equal(states.ready, undefined);
+    assert.ok(cancelled > 0);
+    await until('the begun jobs have ended', () => count('>') === BUSY_JOBS - cancelled);
+    assert.equal(count('<'), BUSY_JOBS - cancelled);
+  },
+);
