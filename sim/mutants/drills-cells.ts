@@ -105,6 +105,7 @@ import { historySurvives } from '../scenarios/history/history-survives.ts';
 import { crashingModule } from '../scenarios/scheduling/crashing-module.ts';
 import { batchesApart } from '../scenarios/stored-jobs/batches-apart.ts';
 import { storedJobsFailover } from '../scenarios/stored-jobs/stored-jobs-failover.ts';
+import { postponedJobsApart } from '../scenarios/stored-jobs/postponed-jobs-apart.ts';
 import { storedJobsApart } from '../scenarios/stored-jobs/stored-jobs-apart.ts';
 import { taskPausedApart } from '../scenarios/scheduling/task-paused-apart.ts';
 import { repairedApart } from '../scenarios/merged-runs/requests/repaired-apart.ts';
@@ -160,6 +161,7 @@ export const cellDrills = {
   storedJobsFailover,
   batchesApart,
   storedJobsApart,
+  postponedJobsApart,
   taskPausedApart,
   repairedApart,
   cacheAgeApart,

@@ -112,6 +112,12 @@ export const hunts: readonly Hunt[] = [
   { mutant: 'job-of-batch-lost', invariants: ['S21', 'S260'], drill: 'batchesApart', seed: '1' },
   { mutant: 'job-of-batch-repeated', invariants: ['S261'], drill: 'batchesApart', seed: '1' },
   { mutant: 'agreed-batch-renumbered', invariants: ['S261'], drill: 'batchesApart', seed: '1' },
+  {
+    mutant: 'postponement-not-merged',
+    invariants: ['S261'],
+    drill: 'postponedJobsApart',
+    seed: '1',
+  },
   { mutant: 'gone-job-kept', invariants: ['S261'], drill: 'storedJobsApart', seed: '1' },
   { mutant: 'gone-job-imported', invariants: ['S261'], drill: 'storedJobsApart', seed: '1' },
   { mutant: 'task-pause-ignored', invariants: ['S29'], drill: 'taskPausedApart', seed: '1' },

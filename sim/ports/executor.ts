@@ -2,6 +2,7 @@
  * The simulated Executor port. Modules run in their own processes, so they continue while the node
  * is paused. The supervisor kills them when the node dies or fails to renew its lease in time.
  */
+import { POSTPONED_OUTPUT } from '../../src/core/cell/spec/task-modules.ts';
 import { SIGNAL_SPREAD_MS } from '../../src/records/limits.ts';
 import { ALL_UNREAD } from '../../src/upgrade/state/cache/scope.ts';
 import { LOG_INDEX_INLINE_LENGTH_MAX, TAIL_LENGTH_MAX } from '../../src/core/cell/spec/limits.ts';
@@ -31,6 +32,7 @@ import {
   SERVICE_VARIABLE,
   SUMMARY_VARIABLE,
   TEXT_VARIABLE,
+  REFUSED_UNTIL_VARIABLE,
   RESULT_BYTES_VARIABLE,
   UNIQUE_FILES_VARIABLE,
   textOutput,
@@ -480,8 +482,16 @@ export class SimExecutor implements Executor {
   #finish(running: Running, isGood: boolean): void {
     const { spec, attempt, memory = 0 } = running.execution;
     const isStarved = memory < Number(spec.env[MEMORY_VARIABLE] ?? 0);
-    const ok = isGood && !isStarved;
+    const delayMs = Number(spec.env[REFUSED_UNTIL_VARIABLE] ?? 0) - this.#kernel.now;
+    const ok = isGood && !isStarved && delayMs <= 0;
     if (!this.#end(running, 'finished', ok && !hasUnstorableOutput(spec))) return;
+    if (delayMs > 0)
+      return this.#tell(running, {
+        ok,
+        values: { [POSTPONED_OUTPUT]: delayMs },
+        error: { code: 'MODULE_THREW', message: 'the provider asks to wait' },
+        exitCode: null,
+      });
     if (isStarved)
       return this.#tell(running, {
         ok,

@@ -117,6 +117,8 @@ import { jobsFailover } from './scheduling/jobs-failover.ts';
 import { batchesApart } from './stored-jobs/batches-apart.ts';
 import { storedJobsFailover } from './stored-jobs/stored-jobs-failover.ts';
 import { cancelledJobsApart } from './stored-jobs/cancelled-jobs-apart.ts';
+import { postponedJobsApart } from './stored-jobs/postponed-jobs-apart.ts';
+import { postponedJobsFailover } from './stored-jobs/postponed-jobs-failover.ts';
 import { storedJobsApart } from './stored-jobs/stored-jobs-apart.ts';
 import { storedJobsMinority } from './stored-jobs/stored-jobs-minority.ts';
 import { storedJobsMidMerge } from './stored-jobs/stored-jobs-mid-merge.ts';
@@ -391,6 +393,8 @@ export const scenarios: readonly Scenario[] = [
   storedJobsMinority,
   storedJobsMidMerge,
   storedJobsRestored,
+  postponedJobsFailover,
+  postponedJobsApart,
   taskPausedApart,
   repairedApart,
   overtakenApart,

@@ -103,6 +103,9 @@ export const RESULT_BYTES_VARIABLE = 'RESULT_BYTES';
 /** Environment variable with the attempt whose failure is final. */
 export const FINAL_ATTEMPT_VARIABLE = 'FINAL_ATTEMPT';
 
+/** Environment variable with the virtual time until which a task throws `RetryLater`. */
+export const REFUSED_UNTIL_VARIABLE = 'REFUSED_UNTIL';
+
 /** Environment variable that makes an item's output depend on its item alone. */
 export const ITEM_ONLY_VARIABLE = 'ITEM_ONLY';
 

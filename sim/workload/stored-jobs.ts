@@ -12,6 +12,7 @@ import type { JobSettings } from '../../src/records/automation/job-settings.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Prng } from '../kernel/prng.ts';
 import type { SimNode } from '../sim-node.ts';
+import { REFUSED_UNTIL_VARIABLE } from './behaviour.ts';
 import { JobClient, taskRun, type JobRequest } from './job-client.ts';
 
 export interface StoredJobMix {
@@ -21,6 +22,8 @@ export interface StoredJobMix {
   readonly delayRate: number;
   /** Whether clients also cancel all waiting jobs of a task. */
   readonly cancelsTasks: boolean;
+  /** For how long after its deployment a task throws `RetryLater`, at most. */
+  readonly refusalMsMax: number;
   /** Set if bursts are sent in batches, and some are larger than a node admits at once. */
   readonly hasFloods?: true;
 }
@@ -44,12 +47,15 @@ export function drawStoredJobs(random: Prng, hasFloods: boolean): StoredJobMix {
     burstEveryMs: random.pick([1500, 3000]),
     delayRate: random.pick([0.2, 0.6]),
     cancelsTasks: random.chance(0.4),
+    refusalMsMax: random.pick([0, 30_000]),
     ...(hasFloods && { hasFloods }),
   };
 }
 
 export function drawJobWindows(random: Prng): WindowSizes {
-  return { freeRuns: random.pick([0, 0, 4]), min: random.pick([1, 2]), total: random.pick([2, 6]) };
+  const freeRuns = random.pick([0, 0, 4]);
+  const [min, total] = [random.pick([1, 2]), random.pick([2, 6])];
+  return { freeRuns, min, total, crowdedRuns: freeRuns + random.pick([1, 6, 9000]) };
 }
 
 export class StoredJobs {
@@ -106,7 +112,10 @@ export class StoredJobs {
     const random = this.#random;
     const kind = random.pick(['ok', 'ok', 'ok', 'flaky', 'fail'] as const);
     const durationMs = random.pick([20, 300, 1000]);
-    return taskRun(name, { kind, durationMs }, { effectful: name === 'charge' });
+    const { refusalMsMax } = this.#mix;
+    const until = refusalMsMax && this.#cluster.kernel.now + random.int(0, refusalMsMax);
+    const env = until === 0 ? {} : { [REFUSED_UNTIL_VARIABLE]: String(until) };
+    return taskRun(name, { kind, durationMs }, { effectful: name === 'charge', env });
   }
 
   #drawOptions(task: string): JobSettings {

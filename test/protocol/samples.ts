@@ -554,6 +554,7 @@ export const commands: Command[] = [
     audit: change,
   },
   { type: 'promote', now: 3, jobs: [5, 9] },
+  { type: 'demote', now: 3, runs: [5, 9] },
   { type: 'nodesUnavailable', now: 3, run: 5, modules: [2] },
   { type: 'commandPart', now: 3, key: 'k', part: 0, parts: 2, bytes: Uint8Array.of(1, 2) },
   { type: 'workerReturn', now: 3, claim: { run: 5, module: 2, fence: 8192 } },

@@ -84,6 +84,8 @@ const SLOW: ReadonlySet<string> = new Set([
   'stored-jobs-minority',
   'stored-jobs-mid-merge',
   'stored-jobs-restored',
+  'postponed-jobs-failover',
+  'postponed-jobs-apart',
   'task-paused-apart',
   'repaired-apart',
   'jobs-updated-apart',

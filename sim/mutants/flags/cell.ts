@@ -693,6 +693,11 @@ export const cellMutants = [
     breaks: 'A merge target acknowledges a stored job without importing it.',
   },
   {
+    name: 'postponement-not-merged',
+    rule: 'stored jobs: merges',
+    breaks: 'A merge target ignores that the source has postponed a job that both have.',
+  },
+  {
     name: 'gone-job-kept',
     rule: 'stored jobs: merges',
     breaks: 'A merge target keeps the stored jobs that the source has seen and no longer has.',

@@ -4,6 +4,7 @@ import type { RunId } from '../../../src/core/lib/ids.ts';
 import type { JobSettings } from '../../../src/records/automation/job-settings.ts';
 import type { ExecutionRecord } from '../../ledger.ts';
 import type { SimNode } from '../../sim-node.ts';
+import { REFUSED_UNTIL_VARIABLE } from '../../workload/behaviour.ts';
 import { JobClient, taskRun, type JobRequest } from '../../workload/job-client.ts';
 import type { Scene } from '../scene.ts';
 
@@ -11,10 +12,19 @@ import type { Scene } from '../scene.ts';
 export const SMALL_WINDOWS = {
   capabilities: { tools: ownTools },
   storage: {
-    jobWindows: { freeRuns: 0, min: 2, total: 2 },
+    jobWindows: { freeRuns: 0, min: 2, total: 2, crowdedRuns: 9000 },
     snapshotEntries: 20,
     snapshotLogBytesMax: 0,
     tailEntriesMax: 10,
+  },
+};
+
+/** Besides, postponed jobs return to the backlog at once. */
+export const CROWDED_WINDOWS = {
+  ...SMALL_WINDOWS,
+  storage: {
+    ...SMALL_WINDOWS.storage,
+    jobWindows: { ...SMALL_WINDOWS.storage.jobWindows, crowdedRuns: 1 },
   },
 };
 
@@ -45,6 +55,33 @@ export class Tasks {
       );
     scene.run(1000);
     this.setPaused(leader, true, ...names);
+  }
+
+  /** Deploys a version of a task whose jobs throw `RetryLater` until this much time has passed. */
+  refuseFor(node: SimNode, name: string, ms: number): void {
+    const env = { [REFUSED_UNTIL_VARIABLE]: String(this.#scene.cluster.kernel.now + ms) };
+    const run = taskRun(name, { kind: 'ok', durationMs: 200 }, { effectful: true, env });
+    this.client.deploy(node, run);
+    this.#scene.run(1000);
+  }
+
+  /** Waits until a node has this many postponed jobs as records. */
+  demandPostponed(node: SimNode, count: number): void {
+    const isStored = (): boolean => {
+      const lanes = this.#scene.replica(node).state.backlog.postponedLanes();
+      return lanes.reduce((sum, { jobs }) => sum + jobs.size, 0) === count;
+    };
+    this.#scene.demandWithin('L2', 20_000, isStored, `${count} jobs have not been demoted`);
+  }
+
+  /** Demands that each job has been postponed once, and has then run in its first attempt. */
+  demandPostponedOnce(jobs: readonly StartedJob[]): void {
+    this.demandRuns(jobs, 1);
+    for (const { request, runId } of jobs) {
+      const attempts = this.#executions.get(request.settings.input)!.map(({ attempt }) => attempt);
+      const message = `job ${runId} has had executions in the attempts ${attempts.join()}`;
+      this.#scene.demand('S261', attempts.join() === '1,1', message);
+    }
   }
 
   setPaused(node: SimNode, on: boolean, ...names: readonly string[]): void {

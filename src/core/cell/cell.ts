@@ -55,6 +55,7 @@ import { streamRules } from './rules/streams/commands.ts';
 import { applyPromoted, backlogRules } from './rules/backlog/promote.ts';
 import { cancelJobs } from './rules/backlog/cancel.ts';
 import { cancelRuns } from './rules/backlog/cancel-runs.ts';
+import { demote } from './rules/backlog/demote.ts';
 import { markEarlierFailures } from './rules/failed-jobs.ts';
 import { applyEach } from './batches/apply.ts';
 import { submitsOf } from './batches/commands.ts';
@@ -158,6 +159,7 @@ const rules: { readonly [Type in Founded]: Rule<Type> } = {
   ...backlogRules,
   cancelJobs,
   cancelRuns,
+  demote,
   ...rowRules,
   ...uploadRules,
   ...streamRules,

@@ -223,6 +223,7 @@ export class Planner {
           break;
         }
         case 'runFinal':
+        case 'runDemoted':
           this.placer.batches.drop(event.run, state.now);
           this.arrivals.drop(event.run);
           this.ready.drop(state, event.run);

@@ -30,18 +30,23 @@ export class JobSender {
   #listedAt: LogIndex = -1;
   /** The target has the keys that were kept up to this entry. */
   #keysUpTo: LogIndex = 0;
+  /** The target has the jobs that were demoted up to this entry. */
+  #demotedUpTo: LogIndex = 0;
 
   /** Records that the target has the same entries up to this index. */
   skipUpTo(state: CellState, index: LogIndex): void {
     this.#sentUpTo = Math.max(this.#sentUpTo, lastNumberAt(state.lineage.shifts, index));
     this.#keysUpTo = Math.max(this.#keysUpTo, index);
+    this.#demotedUpTo = Math.max(this.#demotedUpTo, index);
   }
 
   isBehind({ backlog, sharedRevision }: CellState): boolean {
     if (!backlog.isUsed) return false;
     // The removal of a run changes the tables, and leaves the backlog alone.
     const changedAt = Math.max(backlog.revision, sharedRevision);
-    return changedAt > this.#listedAt || (backlog.jobs.last?.number ?? 0) > this.#sentUpTo;
+    if (changedAt > this.#listedAt || (backlog.jobs.last?.number ?? 0) > this.#sentUpTo)
+      return true;
+    return backlog.revision > this.#demotedUpTo && backlog.postponedLanes().length > 0;
   }
 
   /** Sends what the target lacks, and returns whether it has accepted everything. */
@@ -49,6 +54,7 @@ export class JobSender {
     if (!this.isBehind(replica.state)) return true;
     return (
       (yield* this.#sendRemaining(replica, send)) &&
+      (yield* this.#sendDemoted(replica, send)) &&
       (yield* this.#sendJobs(replica, send, progress))
     );
   }
@@ -75,6 +81,22 @@ export class JobSender {
     return true;
   }
 
+  /** Sends the postponed jobs that `#sendJobs` has passed, or that the target had before the split. */
+  *#sendDemoted(replica: Replica, send: SendChunk): Flow<boolean> {
+    const { backlog, appliedIndex } = replica.state;
+    const isNews = ({ number, extras }: StoredJob): boolean =>
+      number <= this.#sentUpTo && extras!.postponement!.storedAt > this.#demotedUpTo;
+    const jobs = backlog.postponedLanes().flatMap((lane) => [...lane.jobs.from()].filter(isNews));
+    for (const left = jobs.values(); ;) {
+      const batch = batchOf(left);
+      if (batch.length === 0) break;
+      const stored = batch.flatMap(({ number }) => replica.state.backlog.get(number) ?? []);
+      if (!(yield* wait<boolean>((done) => sendBatch(replica, stored, send, done)))) return false;
+    }
+    this.#demotedUpTo = appliedIndex;
+    return true;
+  }
+
   /** Sends the jobs that were stored when it began. One that has left since is a run, or is gone. */
   *#sendJobs(replica: Replica, send: SendChunk, progress: (left: number) => void): Flow<boolean> {
     const last = replica.state.backlog.jobs.last?.number ?? 0;
@@ -83,18 +105,23 @@ export class JobSender {
       const { jobs } = state.backlog;
       const isSent = ({ number }: StoredJob): boolean => number <= this.#sentUpTo;
       progress(jobs.size - jobs.countBefore(isSent));
-      const batch: StoredJob[] = [];
-      let bytes = 0;
-      for (const job of jobs.from(isSent)) {
-        if (batch.length >= IN_FLIGHT_MAX || bytes >= IN_FLIGHT_BYTES_MAX) break;
-        batch.push(job);
-        bytes += job.input?.length ?? 0;
-      }
+      const batch = batchOf(jobs.from(isSent));
       if (!(yield* wait<boolean>((done) => sendBatch(replica, batch, send, done)))) return false;
       this.#sentUpTo = batch.at(-1)?.number ?? last;
     }
     return true;
   }
+}
+
+/** Takes as many jobs as may be in transit. */
+function batchOf(jobs: Iterable<StoredJob>): StoredJob[] {
+  const batch: StoredJob[] = [];
+  let bytes = 0;
+  for (const job of jobs) {
+    bytes += job.input?.length ?? 0;
+    if (batch.push(job) >= IN_FLIGHT_MAX || bytes >= IN_FLIGHT_BYTES_MAX) break;
+  }
+  return batch;
 }
 
 function sendBatch(

@@ -45,6 +45,7 @@ const MANY_EVENTS = 2000;
 const RUN_EVENTS: ReadonlySet<CellEvent['type']> = new Set([
   'runSubmitted',
   'runFinal',
+  'runDemoted',
   'jobStored',
 ]);
 const RUN_EVENTS_PER_TURN_MAX = 64;

@@ -447,7 +447,9 @@ export class Replica {
       (this.#logClock.needsCorrection && this.#parked.holds(this.state, this.#context.now()));
     // Log time must not jump past the deadline of a stored job.
     const mayJump = isIdle && !(this.#logClock.needsCorrection && hasDeadlines(backlog));
-    return this.#logClock.stamp(now, mayJump && unfinished.size === 0);
+    // A postponed job waits by log time, also as a record.
+    const isFree = mayJump && unfinished.size === 0 && backlog.postponedLanes().length === 0;
+    return this.#logClock.stamp(now, isFree);
   }
 
   /**

@@ -16,7 +16,7 @@ const HOUR_MS = 3_600_000;
 
 /** Returns a node that stores every job that has to wait. */
 async function stage(spec = jobSpec({})) {
-  const storage = { jobWindows: { freeRuns: 0, min: 1, total: 1 } };
+  const storage = { jobWindows: { freeRuns: 0, min: 1, total: 1, crowdedRuns: 9000 } };
   const cluster = steadyCluster({ seed: 'stored-jobs', nodes: 1, storage });
   const runtime = cluster.nodes[0]!.runtime!;
   const api = createNodeApi(runtime);

@@ -10,6 +10,7 @@ import { withAlignedValues } from '../state/failed-values/rule.ts';
 import { originOf } from '../state/lineage/lineage.ts';
 import { newRun } from '../state/run-record.ts';
 import {
+  phaseOrdinal,
   type CellState,
   type ModuleRecord,
   type RunRecord,
@@ -17,8 +18,14 @@ import {
 } from '../state/state.ts';
 import { isDelay, waitsOf } from '../waits/status.ts';
 import { requestKeyOf, type Backlog } from '../state/backlog/backlog.ts';
-import type { StoredJob, Template } from '../state/backlog/lane.ts';
+import type { Postponement, StoredJob, Template } from '../state/backlog/lane.ts';
 import { LEVEL_MIN } from '../spec/level.ts';
+import { statusOfEnded } from '../state/conditions.ts';
+import { sentence } from '../spec/sentences.ts';
+import { POSTPONED_CODE } from '../state/history/postponed.ts';
+import { coded } from '../state/notes/note-codes.ts';
+
+const ENDED_DELAY = { ok: true, values: {}, error: null, exitCode: null, tail: '' } as const;
 
 const decoded = new WeakMap<Template, RunSpec>();
 
@@ -37,8 +44,9 @@ export function hasDeadlines({ lanes }: Backlog): boolean {
 export function specOfJob(job: StoredJob): RunSpec {
   const { template } = job.lane;
   const { name, trigger, version, isTrusted, hasDelay } = template;
-  const { input, delayMs, dueAt, occasion, time } = job;
-  const { debounce, unique, limits, inputFile } = job.extras ?? {};
+  const { input, delayMs, occasion, time } = job;
+  const { debounce, unique, limits, inputFile, postponement } = job.extras ?? {};
+  const dueAt = postponement?.firstDueAt ?? job.dueAt;
   const base = taskRunOf(template);
   const given = withJobSettings(base, {
     ...(input !== undefined && { input }),
@@ -75,8 +83,44 @@ export function runOfJob(state: CellState, job: StoredJob): RunRecord {
   run.earlierRuns = job.extras?.earlierRuns ?? run.earlierRuns;
   if (hasLegacyKeys) run.legacyKeyPrefix = run.runId;
   const delay: Writable<ModuleRecord> | undefined = waitsOf(run).find(isDelay);
-  if (delay === undefined) return run;
-  delay.startedAt = run.startedAt = at;
-  run.phase = 'running';
+  if (delay !== undefined) {
+    delay.startedAt = run.startedAt = at;
+    run.phase = 'running';
+  }
+  if (job.extras?.postponement !== undefined) restoreProgress(run, job, job.extras.postponement);
   return run;
+}
+
+/** Ends the delay of a new record, and gives its task the execution that has postponed it. */
+function restoreProgress(run: Writable<RunRecord>, job: StoredJob, kept: Postponement): void {
+  const { notBefore, failures, losses, attempt, fence, nodeId, claimedAt, endedAt } = kept;
+  const [task, delay] = run.modules as [Writable<ModuleRecord>, Writable<ModuleRecord>?];
+  run.phase = 'running';
+  run.startedAt = kept.runStartedAt;
+  run.counts[phaseOrdinal.waiting] = 0;
+  run.counts[phaseOrdinal.ready] = 1;
+  if (delay !== undefined) {
+    const durationMs = Math.max(0, Math.min(job.delayMs, claimedAt - job.at));
+    delay.phase = 'succeeded';
+    delay.finishedAt = job.at + durationMs;
+    delay.outcome = { ...ENDED_DELAY, startedAt: job.at, durationMs };
+    run.counts[phaseOrdinal.succeeded] = 1;
+    if (run.flow !== null) run.flow.statuses[delay.index] = statusOfEnded(delay, run.flow);
+  }
+  const times = { readyAt: claimedAt, claimedAt, endedAt, durationMs: 0, beginning: undefined };
+  Object.assign(task, {
+    phase: 'ready',
+    waitingOn: 0,
+    notBefore,
+    failures,
+    losses,
+    attempt,
+    fence,
+    countedFence: fence,
+    nodeId,
+    readyAt: endedAt,
+    startedAt: claimedAt,
+    past: [{ fence, attempt, nodeId, end: 'returned', code: POSTPONED_CODE, ...times }],
+    ...coded(sentence('postponed', { delayMs: Math.max(0, notBefore - endedAt) })),
+  } satisfies Partial<ModuleRecord>);
 }

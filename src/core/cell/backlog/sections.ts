@@ -6,7 +6,7 @@ import { limit } from '../../../records/module.ts';
 import { getOrCreate } from '../../lib/collections/get-or-create.ts';
 import { versionOf } from '../../lib/collections/sorted-blocks.ts';
 import { damaged, EncodedReader, type EncodedValue } from '../../lib/encoded-value.ts';
-import type { CellId, RunNumber } from '../../lib/ids.ts';
+import type { CellId, NodeId, RunNumber } from '../../lib/ids.ts';
 import type { Slice } from '../../lib/slice.ts';
 import { decodeStoredRun } from '../occasions/stored-run.ts';
 import { textsOf } from '../spec/encoding/record-encoding.ts';
@@ -16,7 +16,13 @@ import { submittedTaskOf } from '../spec/submitted-task.ts';
 import type { Limit } from '../spec/types.ts';
 import type { Origin } from '../state/lineage/lineage-state.ts';
 import { Backlog } from '../state/backlog/backlog.ts';
-import { Lane, type JobExtras, type StoredJob, type Template } from '../state/backlog/lane.ts';
+import {
+  Lane,
+  type JobExtras,
+  type Postponement,
+  type StoredJob,
+  type Template,
+} from '../state/backlog/lane.ts';
 import { keyClasses, type JobCancel, type KeptKey } from '../state/backlog/kept-keys.ts';
 
 /** Reading and indexing one job costs this many `Slice` steps. */
@@ -148,6 +154,7 @@ export function encodeTemplate(template: Template): EncodedValue {
     hasDelay,
     isTimed,
     ...starter,
+    ...(template.isPostponed ? [true] : []),
   ];
 }
 
@@ -167,6 +174,7 @@ export function readTemplate(plain: readonly EncodedValue[]): Template {
     tokenId: reader.text(),
     slotsMax: reader.count(),
     user: reader.text(),
+    ...(reader.remaining > 0 && reader.flag() && { isPostponed: true as const }),
   };
   reader.end();
   const spec = decodeStoredRun(template.spec);
@@ -184,6 +192,7 @@ export function encodeJob(job: JobFields): EncodedValue[] {
   const fields = [at, time - at, dueAt - time - delayMs, delayMs, occasion, input];
   if (extras === undefined) return fields;
   const { debounce = '', unique = '', limits = [], earlierRuns = [], homes = [] } = extras;
+  const { inputFile, postponement } = extras;
   return [
     ...fields,
     debounce,
@@ -191,8 +200,33 @@ export function encodeJob(job: JobFields): EncodedValue[] {
     limits.map(({ key, max, perMs }) => (perMs === undefined ? [key, max] : [key, max, perMs])),
     earlierRuns,
     homes.map(({ cell, number }) => [cell, number]),
-    ...(extras.inputFile ? [extras.inputFile.cid, extras.inputFile.size] : []),
+    ...(inputFile || postponement ? [inputFile?.cid ?? '', inputFile?.size ?? 0] : []),
+    ...(postponement ? [encodePostponement(postponement)] : []),
   ];
+}
+
+function encodePostponement(postponement: Postponement): EncodedValue {
+  const { storedAt, firstDueAt, runStartedAt, notBefore, failures, losses } = postponement;
+  const { attempt, fence, nodeId, claimedAt, endedAt } = postponement;
+  const execution = [attempt, fence, nodeId, claimedAt, endedAt];
+  return [storedAt, firstDueAt, runStartedAt, notBefore, failures, losses, ...execution];
+}
+
+function readPostponement(plain: EncodedValue): Postponement {
+  const reader = new EncodedReader(plain, 'postponement of a job');
+  return {
+    storedAt: reader.count(),
+    firstDueAt: reader.number(),
+    runStartedAt: reader.count(),
+    notBefore: reader.count(),
+    failures: reader.count(),
+    losses: reader.count(),
+    attempt: reader.count(),
+    fence: reader.count(),
+    nodeId: reader.text() as NodeId | '',
+    claimedAt: reader.count(),
+    endedAt: reader.count(),
+  };
 }
 
 /**
@@ -216,13 +250,15 @@ function readExtras(reader: EncodedReader): JobExtras {
   const limits = reader.list().map(readLimit);
   const earlierRuns = textsOf(reader.list());
   const homes = reader.list().map(readOrigin);
+  const [cid, size] = reader.remaining > 0 ? [reader.text(), reader.count()] : ['', 0];
   return {
     ...(debounce !== '' && { debounce }),
     ...(unique !== '' && { unique }),
     ...(limits.length > 0 && { limits }),
     ...(earlierRuns.length > 0 && { earlierRuns }),
     ...(homes.length > 0 && { homes }),
-    ...(reader.remaining > 0 && { inputFile: { cid: reader.text(), size: reader.count() } }),
+    ...(cid !== '' && { inputFile: { cid, size } }),
+    ...(reader.remaining > 0 && { postponement: readPostponement(reader.list()) }),
   };
 }
 

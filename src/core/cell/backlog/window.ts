@@ -18,10 +18,15 @@ import { byDueTime, type Lane, type StoredJob } from '../state/backlog/lane.ts';
 import { isFrom } from '../state/backlog/lane.ts';
 import { failureLoadOf } from '../retention/failed-jobs.ts';
 import type { Rates } from '../state/scheduling/rates.ts';
+import { hasReserve } from '../rules/backlog/accept.ts';
+import { isPostponed } from '../state/history/postponed.ts';
+import { mayDemote, postponedUntil } from './postponed-job.ts';
 import { ChainRound, CHAINS_SCANNED_MAX } from './chain-round.ts';
 
 /** A delayed job becomes a run this long before it is due, so that it starts on time. */
 export const PROMOTION_LEAD_MS = 2000;
+/** A postponed job stays a run if it is due within this time. */
+const DEMOTION_WAIT_MS_MIN = 2 * PROMOTION_LEAD_MS;
 /** A chain may have this many runs more than its limit admits, so that the next one is at hand. */
 const CHAIN_SPARE_RUNS = 2;
 /** A window holds this many times the jobs that the cluster can run at once. */
@@ -36,10 +41,17 @@ export interface WindowSizes {
   readonly min: number;
   /** The runs in all windows together. Every window has at least one. */
   readonly total: number;
+  /** From this many unfinished runs on, every new job is stored, and postponed jobs are demoted. */
+  readonly crowdedRuns: number;
 }
 
 /** The smallest window fills the queues of a small cluster, which take 128 quick calls per slot. */
-export const WINDOW_SIZES: WindowSizes = { freeRuns: 500, min: 1000, total: 2000 };
+export const WINDOW_SIZES: WindowSizes = {
+  freeRuns: 500,
+  min: 1000,
+  total: 2000,
+  crowdedRuns: 3000,
+};
 
 /** The unfinished runs of one task and user, and the lanes that they come from. */
 export class Window {
@@ -158,7 +170,7 @@ export function countWindows(
       const { trigger, occasion, jobLimits } = run.spec;
       if (trigger?.kind !== 'manual' || occasion === undefined) continue;
       const window = windowOf(windowName(occasion.trigger, run.spec, run.user, run.shared));
-      const isRetrying = waitsForRetry(run, now.log);
+      const isRetrying = waitsForRetry(run, now.log) && !isBackSoon(run, now.log);
       if (isRetrying) window.retrying++;
       const isHeld = run.paused !== null || yieldProblem(state, run) !== '';
       if (isRetrying || isHeld || isDueLater(run, now)) window.runs++;
@@ -216,7 +228,7 @@ export function chooseJobs(
       return true;
     };
     const round = getOrCreate(rounds, name, () => new ChainRound());
-    for (const job of round.jobsFor(window, (one) => isDue(one, now), latestDueAt(now))) {
+    for (const job of round.jobsFor(window, (one) => isDue(one, now), latestDueAt(window, now))) {
       if (!choose(job)) break;
       window.take(job.extras?.limits);
     }
@@ -226,12 +238,29 @@ export function chooseJobs(
   return chosen;
 }
 
+/** Chooses the postponed jobs that return to the backlog, while the cluster has too many runs. */
+export function chooseDemotions(
+  state: CellState,
+  now: WaitTimes,
+  { crowdedRuns }: WindowSizes,
+  countMax: number,
+): RunNumber[] {
+  const chosen: RunNumber[] = [];
+  if (liveRunCount(state) < crowdedRuns || !hasReserve(state.backlog)) return chosen;
+  for (const run of state.live) {
+    if (postponedUntil(run) <= now.log + DEMOTION_WAIT_MS_MIN || !mayDemote(state, run)) continue;
+    if (chosen.push(run.number) === countMax) break;
+  }
+  return chosen;
+}
+
 /** Returns the wall time at which the next delayed job needs a run, or Infinity. */
-export function nextPromotionAt({ backlog }: CellState, wall: number): number {
+export function nextPromotionAt({ backlog }: CellState, now: WaitTimes): number {
   let next = Infinity;
   for (const { jobs, template } of backlog.lanes.values()) {
-    const job = jobs.firstFrom(({ dueAt }) => dueAt <= wall + PROMOTION_LEAD_MS);
-    if (template.isTimed && job !== undefined) next = Math.min(next, job.dueAt);
+    const job = jobs.firstFrom((one) => isDue(one, now));
+    const offset = template.isPostponed ? now.wall - now.log : 0;
+    if (job !== undefined) next = Math.min(next, job.dueAt + offset);
   }
   return next - PROMOTION_LEAD_MS;
 }
@@ -258,12 +287,13 @@ function hasOpenChain(window: Window, lane: Lane, now: WaitTimes): boolean {
 }
 
 /** Returns a `dueAt` that no due job exceeds. */
-function latestDueAt({ log, wall }: WaitTimes): number {
-  return Math.max(log, wall + PROMOTION_LEAD_MS);
+function latestDueAt({ lanes }: Window, { log, wall }: WaitTimes): number {
+  const lead = lanes.some(({ template }) => template.isPostponed) ? PROMOTION_LEAD_MS : 0;
+  return Math.max(log + lead, wall + PROMOTION_LEAD_MS);
 }
 
-function isDue({ lane, dueAt }: StoredJob, { wall }: WaitTimes): boolean {
-  return !lane.template.isTimed || dueAt <= wall + PROMOTION_LEAD_MS;
+function isDue({ lane: { template }, dueAt }: StoredJob, { log, wall }: WaitTimes): boolean {
+  return !template.isTimed || dueAt <= (template.isPostponed ? log : wall) + PROMOTION_LEAD_MS;
 }
 
 /** A job that has missed its `deadline` fails as soon as it is a run, so it needs no place. */
@@ -279,6 +309,11 @@ function isDueLater(run: RunRecord, now: WaitTimes): boolean {
 function waitsForRetry(run: RunRecord, now: number): boolean {
   if (countOf(run, 'claimed') > 0 || countOf(run, 'ready') === 0) return false;
   return run.modules.every(({ phase, notBefore }) => phase !== 'ready' || notBefore > now);
+}
+
+/** Whether a postponed job is due soon. It takes a place, or all that are due together would be promoted. */
+function isBackSoon({ modules: [task] }: RunRecord, now: number): boolean {
+  return isPostponed(task!) && task!.notBefore <= now + PROMOTION_LEAD_MS;
 }
 
 /** Whether another cell is responsible for a lane's jobs, as `yieldProblem` says for a run. */

@@ -13,7 +13,8 @@ export function viewOfJob(
   isDue = state.now - job.at >= job.delayMs,
 ): RunRecord {
   const run = runOfJob(state, job);
-  if (!isDue || !job.lane.template.hasDelay) return run;
+  const { hasDelay, isPostponed } = job.lane.template;
+  if (!isDue || !hasDelay || isPostponed) return run;
   const now = job.at + job.delayMs;
   const scratch = Object.assign(createCell(state.hooks), { level: state.level, now });
   scratch.runs.set(run.number, run);

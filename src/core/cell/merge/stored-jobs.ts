@@ -10,6 +10,9 @@ import { shiftedTime } from './clock-offset.ts';
 import { freeOrigins, isGoneForGood, knownAs, withFreeId, withOrigins } from './origins.ts';
 import { occasionKey } from '../spec/occasion-key.ts';
 import { cancelRun } from '../rules/endings/stop-run.ts';
+import { moduleEvent } from '../rules/endings/close-module.ts';
+import { mergeHistory, takeAttempts } from './executions.ts';
+import { raiseFences } from './fences.ts';
 import { ok, refuse } from '../spec/reply.ts';
 import { shortIdOf } from '../spec/run-id.ts';
 import { sentence } from '../spec/sentences.ts';
@@ -24,7 +27,7 @@ import {
 } from '../state/lineage/lineage.ts';
 import { findTombstone, hasRemovedDuplicate } from '../state/lineage/tombstones.ts';
 import { duplicatesOf, isWanted, runsOfKey } from '../state/requests/duplicates.ts';
-import type { CellState, RunRecord } from '../state/state.ts';
+import { isFinal, type CellState, type RunRecord } from '../state/state.ts';
 import { backlogLoad } from '../rules/backlog/accept.ts';
 import { requestKeyOf } from '../state/backlog/backlog.ts';
 import { runOfJob } from '../backlog/job-run.ts';
@@ -38,6 +41,7 @@ import {
   readJob,
   readKeys,
   readTemplate,
+  type JobFields,
 } from '../backlog/sections.ts';
 import { allSeen, doubtedCells } from '../state/backlog/seen.ts';
 import type { KeptKey } from '../state/backlog/kept-keys.ts';
@@ -207,7 +211,8 @@ export function takeJob(
   const homes = withFreeId(state, sent, { requestKey, submittedAt: fields.at });
   const known = knownAs(state, homes, requestKey);
   if (known !== undefined) addAliases(state, known, homes);
-  if (known !== undefined || findTombstone(state, requestKey, homes)?.isConclusive) return ok;
+  const isNews = known === undefined || isFurther(state, known, fields);
+  if (!isNews || findTombstone(state, requestKey, homes)?.isConclusive) return ok;
   if (mutant(state.hooks, 'stored-job-not-merged')) return ok;
   if (backlogLoad(backlog) >= MERGED_LOAD_MAX)
     return refuse('LIMIT_EXCEEDED', 'too many jobs are waiting on both sides together');
@@ -218,20 +223,72 @@ export function takeJob(
     if (template === null) return refuse('RUN_NOT_FOUND', 'the job must be sent with its template');
     const read = readTemplate(template);
     if (read.trigger !== trigger) throw damaged('a job has the template of another trigger');
-    lane = backlog.addLane(new Lane(number, read, true, from));
+    lane = new Lane(number, read, true, from);
   }
-  const at = shiftedTime(fields.at, state.now - sender.now);
-  const job = newJob(number, lane, {
-    ...fields,
-    at,
-    dueAt: lane.template.isTimed ? fields.dueAt : at,
-    extras: { ...fields.extras, homes: freeOrigins(state, homes) },
-  });
-  backlog.add(job, state.appliedIndex);
+  const shifted = shiftedJob(state, sender, lane, fields);
+  if (known !== undefined) return takePostponement(state, newJob(known, lane, shifted), events);
+  const extras = { ...shifted.extras, homes: freeOrigins(state, homes) };
+  const job = newJob(number, lane, { ...shifted, extras });
+  addImported(state, job);
   state.established = true;
   events.push({ type: 'jobStored', run: number, runId: publicIdOf(state, number), at: job.at });
   if (needsRun(state, job)) promoteRequest(state, requestKey, events);
   else debounce(state, job, events);
+  return ok;
+}
+
+/** Converts the log times of an imported job to this cell's clock. */
+function shiftedJob(state: CellState, sender: Sender, lane: Lane, job: JobFields): JobFields {
+  const here = (time: number): number => shiftedTime(time, state.now - sender.now);
+  const [at, kept] = [here(job.at), job.extras?.postponement];
+  if (kept === undefined) return { ...job, at, dueAt: lane.template.isTimed ? job.dueAt : at };
+  const postponement = {
+    ...kept,
+    storedAt: state.appliedIndex,
+    runStartedAt: here(kept.runStartedAt),
+    notBefore: here(kept.notBefore),
+    claimedAt: here(kept.claimedAt),
+    endedAt: here(kept.endedAt),
+  };
+  return { ...job, at, dueAt: here(job.dueAt), extras: { ...job.extras, postponement } };
+}
+
+function addImported(state: CellState, job: StoredJob): void {
+  const { backlog } = state;
+  if (!backlog.lanes.has(job.lane.id)) backlog.addLane(job.lane);
+  backlog.add(job, state.appliedIndex);
+  if (job.lane.template.isPostponed) raiseFences(state, runOfJob(state, job));
+}
+
+/** Whether the source has postponed an unfinished job of this cell, in an execution unknown here. */
+function isFurther(state: CellState, number: RunNumber, { extras }: JobFields): boolean {
+  if (extras?.postponement === undefined || mutant(state.hooks, 'postponement-not-merged'))
+    return false;
+  const [job, run] = [state.backlog.get(number), state.runs.get(number)];
+  if (job === undefined) return run !== undefined && isWanted(run);
+  return job.extras?.postponement?.fence !== extras.postponement.fence;
+}
+
+/** Gives this cell's run or record of a job the later time and the higher attempt of the two sides. */
+function takePostponement(state: CellState, theirs: StoredJob, events: CellEvent[]): Reply {
+  const { backlog, runs, appliedIndex } = state;
+  const own = backlog.get(theirs.number);
+  if (own === undefined) {
+    const [task, other] = [runs.get(theirs.number)!.modules[0]!, runOfJob(state, theirs)];
+    if (isFinal(task.phase)) return ok;
+    raiseFences(state, other);
+    takeAttempts(state, task, other.modules[0]!, false, events);
+    mergeHistory(state, task, other.modules[0]!);
+    if (task.phase === 'ready') events.push(moduleEvent(state, task));
+    return ok;
+  }
+  const isOwnLater = own.lane.template.isPostponed === true && own.dueAt > theirs.dueAt;
+  const later = isOwnLater ? own : theirs;
+  const failures = Math.max(...[own, theirs].map((one) => one.extras?.postponement?.failures ?? 0));
+  const postponement = { ...later.extras!.postponement!, failures, storedAt: appliedIndex };
+  backlog.delete(own, appliedIndex);
+  const extras = { ...own.extras, postponement };
+  addImported(state, newJob(own.number, later.lane, { ...later, at: own.at, extras }));
   return ok;
 }
 

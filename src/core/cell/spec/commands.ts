@@ -1035,6 +1035,13 @@ export const commands = {
     },
     request: { position: 33 },
   },
+  /** Turns the runs of postponed jobs with these numbers back into stored jobs. */
+  demote: {
+    ...newWork,
+    since: 11,
+    recognisedBy: 'target',
+    fields: { now, runs: values(run, ITEMS_PER_ENTRY_MAX) },
+  },
 } as const satisfies Record<string, CommandRow>;
 
 type Rows = typeof commands;

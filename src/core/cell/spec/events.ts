@@ -42,6 +42,8 @@ export type CellEvent =
   | (RunChange & { readonly type: 'runSubmitted'; readonly wasStored?: true })
   /** A job was accepted or imported as a record. It is not among the runs. */
   | (RunChange & { readonly type: 'jobStored' })
+  /** The run of a postponed job has become a record again. */
+  | (RunChange & { readonly type: 'runDemoted' })
   /** A stored job has gone without becoming a run. `removed` means that another cell has ended it. */
   | (RunChange & { readonly type: 'jobDropped'; readonly why: 'cancelled' | 'removed' })
   | (RunChange & { readonly type: 'runFinal'; readonly phase: RunPhase })

@@ -17,6 +17,17 @@ export function withInputFile(spec: RunSpec, { cid, size }: InputFile): RunSpec 
   };
 }
 
+/** Returns a run from which `withInputFile` makes this one. */
+export function withoutInputFile({ hasInputFile: _removed, ...spec }: RunSpec): RunSpec {
+  const modules = spec.modules.map((module) => {
+    const files = filesOf(module);
+    return isTaskModule(module)
+      ? { ...module, files: { ...files, inputs: files.inputs.slice(1) } }
+      : module;
+  });
+  return { ...spec, params: { ...spec.params, input: '' }, modules };
+}
+
 /** Returns a version of a trigger in the form that this job would have with it. */
 export function inFormOf(job: RunSpec, code: RunSpec): RunSpec {
   return job.hasInputFile === true ? { ...code, modules: code.modules.map(readingFile) } : code;

@@ -45,7 +45,7 @@ export const featureLevels = {
   deployedToOtherPlatform: 11,
   /** A job that starts another with its own `unique` value passes that value on. */
   uniqueSuccessors: 11,
-  /** A task that throws `RetryLater` uses no attempt. */
+  /** A task that throws `RetryLater` uses no attempt, and the command `demote` exists. */
   postponedTasks: 11,
   /** The modules of a fork require a node that isolates them, unless the trigger has `trustsForks`. */
   isolatedForks: 11,

@@ -140,6 +140,7 @@ export type CellMutant =
   | 'promoted-job-lost'
   | 'stored-job-not-merged'
   | 'gone-job-kept'
+  | 'postponement-not-merged'
   | 'gone-job-imported'
   | 'parallel-ignored'
   | 'barrier-ignored'

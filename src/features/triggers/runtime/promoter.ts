@@ -1,8 +1,9 @@
-/** Keeps the windows of stored jobs full, and tells the reducer which new jobs to store. */
+/** Keeps the windows of stored jobs full, and tells the reducer which jobs to store or to demote. */
 import type { Actor } from '../../../records/access.ts';
 import type { JobSettings } from '../../../records/automation/job-settings.ts';
 import { JOB_BACKLOG_MAX } from '../../../records/automation/trigger-limits.ts';
 import {
+  chooseDemotions,
   chooseJobs,
   countWindows,
   nextPromotionAt,
@@ -14,6 +15,8 @@ import {
   type WindowSizes,
 } from '../../../core/cell/backlog/window.ts';
 import type { CellEvent, RunSpec } from '../../../core/cell/spec/types.ts';
+import { supports } from '../../../core/cell/spec/level.ts';
+import type { RunNumber } from '../../../core/lib/ids.ts';
 import { liveRunCount } from '../../../core/cell/state/state.ts';
 import { userOfCaller } from '../../../core/cell/state/users/user.ts';
 import type { WaitTimes } from '../../../core/cell/waits/status.ts';
@@ -57,6 +60,8 @@ export class Promoter implements Duty {
   /** The wall time at which the next delayed job needs a run. */
   #wakeAt = Infinity;
   #hasDueJobs = false;
+  /** Whether a job is being stored although its window has a place for it. */
+  #hasPlaceForNewJob = false;
   #isProposing = false;
   #jobsPerEntry = JOBS_PER_ENTRY_MIN;
   #quickestMs = Infinity;
@@ -69,34 +74,48 @@ export class Promoter implements Duty {
   applied(events: readonly CellEvent[]): void {
     this.#hasChanged = true;
     for (const { type } of events) if (type === 'runFinal') this.#finished++;
-    if (this.#hasDueJobs && this.#hasManyFinished) this.#tickSoon();
+    const hasNewJob = this.#hasPlaceForNewJob && events.some(({ type }) => type === 'jobStored');
+    if (hasNewJob) this.#hasPlaceForNewJob = false;
+    if (hasNewJob || (this.#hasDueJobs && this.#hasManyFinished)) this.#tickSoon();
   }
 
   isDueWithin(ms: number): boolean {
-    if (this.#leadership.state().backlog.size === 0) return false;
+    if (this.#leadership.state().backlog.size === 0 && !this.#isCrowded) return false;
     return this.#hasChanged || this.#hasDueJobs || this.#wakeAt <= this.#times().wall + ms;
   }
 
   tick(now: number): void {
     const state = this.#leadership.state();
     if (state.backlog.size === 0) this.#hasDueJobs = false;
-    if (state.backlog.size === 0 || this.#isProposing) return;
+    if ((state.backlog.size === 0 && !this.#isCrowded) || this.#isProposing) return;
     const times = this.#times();
     const isStale = this.#hasDueJobs && now - this.#countedAt >= DEADLINE_CHECK_MS;
     if (!this.#hasChanged && !isStale && times.wall < this.#wakeAt) return;
     this.#count(now, times);
     this.#hasChanged = false;
-    this.#wakeAt = nextPromotionAt(state, times.wall);
-    const jobs = chooseJobs(state, this.#windows, times, this.#jobsPerEntry, this.#rounds);
-    if (jobs.length === 0) return;
-    this.#isProposing = true;
-    this.#leadership.propose({ type: 'promote', jobs }, () => {
-      this.#isProposing = false;
-      this.#hasChanged = true;
-      if (jobs.length < this.#jobsPerEntry) return;
-      this.#resize(this.#leadership.context.now() - now);
-      this.#tickSoon();
-    });
+    this.#wakeAt = nextPromotionAt(state, times);
+    const countMax = this.#jobsPerEntry;
+    const jobs = chooseJobs(state, this.#windows, times, countMax, this.#rounds);
+    const runs = this.#isCrowded ? chooseDemotions(state, times, this.#sizes, countMax) : [];
+    this.#propose(jobs, runs, now);
+  }
+
+  #propose(jobs: readonly RunNumber[], runs: readonly RunNumber[], now: number): void {
+    const commands = [
+      ...(jobs.length > 0 ? [{ type: 'promote', jobs } as const] : []),
+      ...(runs.length > 0 ? [{ type: 'demote', runs } as const] : []),
+    ];
+    let open = commands.length;
+    this.#isProposing = open > 0;
+    for (const command of commands)
+      this.#leadership.propose(command, () => {
+        if (--open > 0) return;
+        this.#isProposing = false;
+        this.#hasChanged = true;
+        if (Math.max(jobs.length, runs.length) < this.#jobsPerEntry) return;
+        this.#resize(this.#leadership.context.now() - now);
+        this.#tickSoon();
+      });
   }
 
   /** Returns `storeFrom` for the command `fire`, and counts the job if it is to become a run. */
@@ -116,7 +135,11 @@ export class Promoter implements Duty {
     if (window.hasQueue) return 0;
     if (!window.admits(job.limits)) return window.hasDueJobs ? 0 : freeRuns;
     window.take(job.limits);
-    return window.runs <= window.size ? JOB_BACKLOG_MAX : PARKED_RUNS_MAX;
+    if (!supports(state.level, 'postponedTasks'))
+      return window.runs <= window.size ? JOB_BACKLOG_MAX : PARKED_RUNS_MAX;
+    // Only a job that was stored can be demoted, so the others must stay few.
+    this.#hasPlaceForNewJob ||= this.#isCrowded;
+    return this.#sizes.crowdedRuns;
   }
 
   taskOf(trigger: string, name: string): RunSpec | undefined {
@@ -129,6 +152,13 @@ export class Promoter implements Duty {
     this.#quickestMs = Math.min(this.#quickestMs, commitMs);
     const wanted = this.#jobsPerEntry * (commitMs - this.#quickestMs < ADDED_MS ? 2 : 0.5);
     this.#jobsPerEntry = Math.min(Math.max(wanted, JOBS_PER_ENTRY_MIN), JOBS_PER_ENTRY_MAX);
+  }
+
+  get #isCrowded(): boolean {
+    const state = this.#leadership.state();
+    return (
+      supports(state.level, 'postponedTasks') && liveRunCount(state) >= this.#sizes.crowdedRuns
+    );
   }
 
   get #hasManyFinished(): boolean {

@@ -31,7 +31,7 @@ function shownAs(event: Event, { backlog }: CellState): Event | Event[] {
     return event.why === 'cancelled' ? { type: 'runFinal', ...change, phase: 'cancelled' } : [];
   const submitted = { type: 'runSubmitted', ...change } as const;
   const template = backlog.get(event.run)?.lane.template;
-  if (template?.hasDelay !== true) return submitted;
+  if (template?.hasDelay !== true || template.isPostponed) return submitted;
   // The delay is the last module, and is open from the start.
   const module = taskRunOf(template).modules.length;
   const unclaimed = { fence: 0, session: 0, attempt: 0, note: '' };

@@ -138,7 +138,7 @@ export function newestWithJobs(state: CellState, limit: number, phase?: RunPhase
 }
 
 function phaseOf({ template }: Lane): RunPhase {
-  return template.hasDelay ? 'running' : 'queued';
+  return template.hasDelay || template.isPostponed ? 'running' : 'queued';
 }
 
 /** Only a filter by time or a search visits every job. */

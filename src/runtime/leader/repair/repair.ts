@@ -166,6 +166,7 @@ export class Repair implements Duty {
       case 'streamed':
         return this.#dropUnreferenced(event.run);
       case 'runRetired':
+      case 'runDemoted':
         for (const blob of this.#shortfall.ofRun(event.run)) this.#drop(blob);
         return;
       default:

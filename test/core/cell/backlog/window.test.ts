@@ -23,8 +23,8 @@ test('each task gets a window, which is filled in order as its jobs finish', () 
 test('delayed jobs are promoted shortly before they are due, earliest first', () => {
   const cell = new BacklogCell();
   const [late, early] = [60_000, 30_000].map((delayMs) => cell.start({ delayMs }).run);
-  assert.equal(nextPromotionAt(cell.state, cell.now), cell.now + 30_000 - PROMOTION_LEAD_MS);
-  cell.now = nextPromotionAt(cell.state, cell.now) - 1;
+  assert.equal(nextPromotionAt(cell.state, cell.times), cell.now + 30_000 - PROMOTION_LEAD_MS);
+  cell.now = nextPromotionAt(cell.state, cell.times) - 1;
   assert.deepEqual(cell.fillWindows(5), []);
   cell.now += 60_000;
   assert.deepEqual(cell.fillWindows(5), [early, late]);

@@ -24,6 +24,7 @@ import { encodeSnapshotValue } from '../../../../src/protocol/snapshot-value-cod
 import type { JobSettings } from '../../../../src/records/automation/job-settings.ts';
 import { module, spec, succeeded, TestCell, type ModuleSketch } from './cells.ts';
 import { chunksOf, copyOf, goOn } from './halves.ts';
+import type { WaitTimes } from '../../../../src/core/cell/waits/status.ts';
 import type { ChainRound } from '../../../../src/core/cell/backlog/chain-round.ts';
 
 export function taskRun(name: string, sketch: ModuleSketch = {}, bundle = 'code'): RunSpec {
@@ -52,6 +53,10 @@ export class BacklogCell extends TestCell {
     this.apply({ type: 'level', level: LEVEL });
     this.session = this.open('a', { capabilities: { tools: ownTools, slots: 1 } });
     this.deploy(first);
+  }
+
+  get times(): WaitTimes {
+    return { log: this.now, wall: this.now };
   }
 
   deploy(run: RunSpec, flag?: '--waiting', keepKeysMs?: number): void {
@@ -109,10 +114,14 @@ export class BacklogCell extends TestCell {
     this.apply({ type: 'promote', jobs });
   }
 
+  demote(...runs: RunNumber[]): void {
+    this.apply({ type: 'demote', runs });
+  }
+
   /** Promotes what a leader would, and returns it. */
   fillWindows(size: number, total = 100 * size): RunNumber[] {
-    const sizes: WindowSizes = { freeRuns: 0, min: size, total };
-    const now = { log: this.now, wall: this.now };
+    const sizes: WindowSizes = { freeRuns: 0, min: size, total, crowdedRuns: 0 };
+    const now = this.times;
     const jobs = chooseJobs(
       this.state,
       countWindows(this.state, now, sizes),

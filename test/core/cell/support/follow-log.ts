@@ -174,6 +174,7 @@ function compare(
     case 'outOfSpace':
     case 'taskPause':
     case 'promote':
+    case 'demote':
     case 'cancelJobs':
     case 'cancelRuns':
     case 'expire':

@@ -30,7 +30,7 @@ import type { CellId, RunId } from '../../../lib/ids.ts';
 import { runOfJob } from '../../backlog/job-run.ts';
 import { DURATION_MS_MAX } from '../../../../records/limits.ts';
 
-/** A task with few stored jobs may fill the backlog to this multiple of its limits. */
+/** Postponed jobs, and a task with few stored jobs, may fill the backlog to this multiple of its limits. */
 const RESERVE_FACTOR = 1.1;
 
 /** Returns how full the backlog is, by the limit that it is closest to. It is 1 at that limit. */
@@ -40,8 +40,12 @@ export function backlogLoad({ size, bytes }: Pick<Backlog, 'size' | 'bytes'>): n
 
 /** Whether the backlog takes another job of the trigger with this ID. */
 export function hasRoomFor(backlog: Backlog, trigger: string): boolean {
-  const load = backlogLoad(backlog);
-  return load < 1 || (load < RESERVE_FACTOR && backlog.countOf(trigger) < BACKLOG_RESERVE_JOBS);
+  if (backlogLoad(backlog) < 1) return true;
+  return hasReserve(backlog) && backlog.countOf(trigger) < BACKLOG_RESERVE_JOBS;
+}
+
+export function hasReserve(backlog: Backlog): boolean {
+  return backlogLoad(backlog) < RESERVE_FACTOR;
 }
 
 export interface LaneRequest {

@@ -88,6 +88,7 @@ export function promoteRequest(state: CellState, requestKey: string, events: Cel
  * @param wall When the newer job was accepted. Log time may have jumped ahead with a wrong clock.
  */
 export function isStillDelayed({ now }: CellState, job: StoredJob, wall = Infinity): boolean {
+  if (job.lane.template.isPostponed) return false;
   return job.delayMs > 0 && (now - job.at < job.delayMs || wall < job.dueAt);
 }
 

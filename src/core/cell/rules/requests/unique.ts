@@ -8,6 +8,7 @@ import { rememberJoinedKey } from '../../state/requests/requests.ts';
 import { runIdOf } from '../../spec/run-id.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../state/state.ts';
 import type { RunNumber } from '../../../lib/ids.ts';
+import { runOfJob } from '../../backlog/job-run.ts';
 import { supports } from '../../spec/level.ts';
 
 interface Accepted {
@@ -31,10 +32,13 @@ function unfinishedJobWith(
     (one) => isWanted(one) && !state.held.has(one.number),
   );
   const stored = state.backlog.withDigest('unique', unique);
-  const others =
-    caller?.spec.unique === unique ? runs.filter((run) => !mayPrecede(run, caller)) : runs;
+  const isOwn = caller?.spec.unique === unique;
+  const others = isOwn ? runs.filter((run) => !mayPrecede(run, caller)) : runs;
+  const records = isOwn
+    ? stored.filter((job) => !mayPrecede(runOfJob(state, job), caller))
+    : stored;
   const job = supports(state.level, 'uniqueSuccessors')
-    ? [...others.map(acceptanceOf), ...stored].sort(byAcceptance).at(-1)
+    ? [...others.map(acceptanceOf), ...records].sort(byAcceptance).at(-1)
     : (runs[0] ?? stored[0]);
   return job && originOf(state, job.number);
 }

@@ -93,6 +93,24 @@ export class Backlog {
     return this.#lanesByName.get(templateName(template));
   }
 
+  /** Returns the lane that takes postponed jobs with this template. */
+  postponedLane(template: Template, isShared: boolean): Lane | undefined {
+    const name = templateName(template);
+    return [...this.lanesOf(template.trigger)].find(
+      (lane) =>
+        lane.template.isPostponed === true &&
+        lane.source === undefined &&
+        lane.isShared === isShared &&
+        lane.template.spec === template.spec &&
+        templateName(lane.template) === name,
+    );
+  }
+
+  /** Returns the lanes of the postponed jobs. */
+  postponedLanes(): Lane[] {
+    return [...this.lanes.values()].filter(({ template }) => template.isPostponed);
+  }
+
   importedLane(source: LaneSource): Lane | undefined {
     return this.#lanesByName.get(sourceName(source));
   }
@@ -127,7 +145,7 @@ export class Backlog {
     }
   }
 
-  /** Adds a job whose number is higher than all others. */
+  /** Adds a job. Unless it is postponed, its number is higher than all others. */
   add(job: StoredJob, index: LogIndex): void {
     this.isUsed = true;
     this.revision = index;
@@ -234,7 +252,7 @@ function shortKeyOf({ occasion }: StoredJob): number {
 /** Returns the name under which a lane is looked up for a further job, if it takes any. */
 function laneName({ source, isShared, template }: Lane): string | undefined {
   if (source !== undefined) return sourceName(source);
-  return isShared ? undefined : templateName(template);
+  return isShared || template.isPostponed ? undefined : templateName(template);
 }
 
 function sourceName({ cell, id }: LaneSource): string {

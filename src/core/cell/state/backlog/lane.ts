@@ -1,6 +1,6 @@
 /** The stored jobs that share a version of a task and a starter, in the order in which they fall due. */
 import { SortedBlocks } from '../../../lib/collections/sorted-blocks.ts';
-import type { CellId, RunNumber } from '../../../lib/ids.ts';
+import type { CellId, Fence, LogIndex, NodeId, RunNumber } from '../../../lib/ids.ts';
 import { utf8Length } from '../../../lib/json-text.ts';
 import type { Limit } from '../../spec/types.ts';
 import type { Origin } from '../lineage/lineage-state.ts';
@@ -24,11 +24,32 @@ export interface Template {
   readonly hasDelay: boolean;
   /** Whether that delay is longer than 0. Otherwise the jobs are due whatever the clocks say. */
   readonly isTimed: boolean;
+  /** Set if the jobs have a `postponement`. They are timed, but fall due by log time. */
+  readonly isPostponed?: true;
   /** This and the following fields are those of `RunRecord`. */
   readonly startedBy: string;
   readonly tokenId: string;
   readonly slotsMax: number;
   readonly user: string;
+}
+
+/** What a job keeps of its run when it returns to the backlog. */
+export interface Postponement {
+  /** The entry that stored the job again, or imported it. */
+  readonly storedAt: LogIndex;
+  /** The `dueAt` that the job had before. */
+  readonly firstDueAt: number;
+  readonly runStartedAt: number;
+  /** This and the next two fields are those of its task's `ModuleRecord`. */
+  readonly notBefore: number;
+  readonly failures: number;
+  readonly losses: number;
+  /** This and the following fields describe the execution that threw `RetryLater`. */
+  readonly attempt: number;
+  readonly fence: Fence;
+  readonly nodeId: NodeId | '';
+  readonly claimedAt: number;
+  readonly endedAt: number;
 }
 
 /** The fields that most jobs lack. */
@@ -41,6 +62,7 @@ export interface JobExtras {
   readonly earlierRuns?: readonly string[];
   /** Set like `Lineage.origins`, if the job was imported or may have another ID elsewhere. */
   readonly homes?: readonly Origin[];
+  readonly postponement?: Postponement;
 }
 
 /** A record never changes, so a snapshot can encode it later. */
@@ -52,7 +74,10 @@ export interface StoredJob {
   readonly at: number;
   /** The same by the wall clock. */
   readonly time: number;
-  /** When its delay ends by the wall clock. Without a delay it equals `at`, and only orders the job. */
+  /**
+   * When its delay ends by the wall clock. Without a delay it equals `at`, and only orders the job.
+   * For a postponed job, it is the log time at which the job continues or misses its `deadline`.
+   */
   readonly dueAt: number;
   readonly delayMs: number;
   /** The caller's key. */

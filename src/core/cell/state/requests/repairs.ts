@@ -27,7 +27,7 @@ export interface Repair {
 }
 
 /** A run ID alone is not enough, because a restored cell can give it to another request. */
-function digestOf(runId: string, requestKey: string): string {
+export function ownFailureId(runId: string, requestKey: string): string {
   return new Hasher().text(runId).text(requestKey).hex();
 }
 
@@ -42,11 +42,11 @@ export function failureIdOf(state: CellState, run: RunRecord): string {
 export function failureIdsOf(state: CellState, run: RunRecord): string[] {
   const { spec, runId, requestKey } = run;
   if (spec.repairs !== undefined) return [spec.repairs];
-  const own = getOrCreate(ownIds, run, () => digestOf(runId, requestKey));
+  const own = getOrCreate(ownIds, run, () => ownFailureId(runId, requestKey));
   // Views ask this of every retained failure, and few of those have been rerun.
   if (!state.tables.runReruns.rows.has(requestKey)) return [own];
   const others = rerunsOf(state, run).filter((fact) => fact.runId !== runId);
-  return [...others.map((fact) => digestOf(fact.runId, requestKey)), own];
+  return [...others.map((fact) => ownFailureId(fact.runId, requestKey)), own];
 }
 
 /** Returns the run that a run reruns or resumes, if it is retained. */

@@ -11,7 +11,10 @@ import { supports } from '../../spec/level.ts';
 import { newRow } from '../../tables/table.ts';
 import { decodeValue, encodeValue } from '../../tables/values.ts';
 import { countOf, type CellState, type RunRecord } from '../state.ts';
-import { failureIdOf, failureIdsOf, repeatedRunOf } from './repairs.ts';
+import { failureIdOf, failureIdsOf, ownFailureId, repeatedRunOf } from './repairs.ts';
+import { LIVE_RUNS_MAX } from '../../spec/limits.ts';
+import { requestKeyOf } from '../backlog/backlog.ts';
+import { publicIdOf } from '../lineage/lineage.ts';
 
 /** The rows of a run are spread over keys by the first digit of their IDs, so that each list is short. */
 const DIGITS = '0123456789abcdef'.split('');
@@ -70,7 +73,12 @@ function isComplete(run: RunRecord): boolean {
 }
 
 function forgetRemovedRuns(state: CellState): void {
+  const postponed = state.backlog.postponedLanes().map(({ jobs }) => jobs);
+  // The rows stay until a later sweep can afford to look at all jobs that may have some.
+  if (postponed.reduce((sum, { size }) => sum + size, 0) > LIVE_RUNS_MAX) return;
   const needed = new Set<string>();
+  for (const job of postponed.flatMap((jobs) => [...jobs.from()]))
+    needed.add(ownFailureId(publicIdOf(state, job.number), requestKeyOf(job)));
   for (const run of state.runs.values())
     if (!isComplete(run)) for (const id of failureIdsOf(state, run)) needed.add(id);
   const { rows } = state.tables.startedJobs;
