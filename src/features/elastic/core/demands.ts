@@ -21,6 +21,8 @@ import { mustRunAlone } from '../../../core/cell/state/scheduling/suspects.ts';
 import { taskRunOf } from '../../../core/cell/backlog/job-run.ts';
 import { jobSamples } from '../../../core/cell/job-views/samples.ts';
 import { modulePolicy } from '../../../core/cell/spec/policy.ts';
+import type { Limit } from '../../../core/cell/spec/types.ts';
+import type { StoredJob } from '../../../core/cell/state/backlog/lane.ts';
 import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 
 /** The most ready modules that one count examines. Beyond it, the counts are lower bounds. */
@@ -42,6 +44,13 @@ export interface Demand {
 export function demandsOf(state: CellState, now: number): Demand[] {
   const demands = new Map<string, Writable<Demand>>();
   const permits = new Map<string, number>();
+  /** Counts a start against these limits, unless one of them is full. */
+  const takePermits = (limits: readonly Limit[]): boolean => {
+    if (limits.some((limit) => limitIsFull(state, limit, permits.get(counterOf(limit)), now)))
+      return false;
+    for (const key of limits.map(counterOf)) permits.set(key, (permits.get(key) ?? 0) + 1);
+    return true;
+  };
   const milliCpuByUser = new Map<string, number>();
   let left = MODULES_EXAMINED_MAX;
   for (const run of state.runs.values()) {
@@ -55,10 +64,7 @@ export function demandsOf(state: CellState, now: number): Demand[] {
       if (admissionProblem(state, module, now) !== '' || waitsForInputs(state, module, now))
         continue;
       if (isOverSlotLimit(state, module, milliCpuByUser.get(run.user))) continue;
-      const limits = limitsOf(module);
-      if (limits.some((limit) => limitIsFull(state, limit, permits.get(counterOf(limit)), now)))
-        continue;
-      for (const key of limits.map(counterOf)) permits.set(key, (permits.get(key) ?? 0) + 1);
+      if (!takePermits(limitsOf(module))) continue;
       const { requirement } = module;
       addMilliCpu(milliCpuByUser, run.user, chargeOf(run, requirement));
       const demand = demands.get(requirement.key) ?? { requirement, count: 0 };
@@ -68,20 +74,21 @@ export function demandsOf(state: CellState, now: number): Demand[] {
       if (runProblem(state, run, ++counted) !== '') break;
     }
   }
-  for (const { run, count, lane, isDue } of jobSamples(state, now)) {
+  for (const { run, lane, isDue } of jobSamples(state, now)) {
     // The runs of a task with a limit, or of a token with one, already ask for all that it allows.
     const [task] = taskRunOf(lane.template).modules;
     if (!isDue || run.slotsMax > 0 || modulePolicy(task!).limits.length > 0) continue;
-    const chained = lane.jobs.size - lane.free.size - lane.heads.size;
-    for (const module of run.modules) {
-      if (module.phase !== 'ready' || runProblem(state, run) !== '' || queueIsPaused(state))
-        continue;
-      const { requirement } = module;
-      getOrCreate(demands, requirement.key, () => ({ requirement, count: 0 })).count += Math.max(
-        0,
-        count - chained,
-      );
+    if (runProblem(state, run) !== '' || queueIsPaused(state)) continue;
+    const isDueNow = ({ dueAt }: StoredJob): boolean => !lane.template.isTimed || dueAt <= now;
+    let count = lane.free.countBefore(isDueNow);
+    // Of the jobs with one `mutex` or `limit`, only the first counts.
+    for (const head of lane.heads.from()) {
+      if (!isDueNow(head) || left-- <= 0) break;
+      if (takePermits(head.extras!.limits!)) count++;
     }
+    for (const { phase, requirement } of run.modules)
+      if (phase === 'ready')
+        getOrCreate(demands, requirement.key, () => ({ requirement, count: 0 })).count += count;
   }
   return [...demands.values()].filter(({ count }) => count > 0);
 }
