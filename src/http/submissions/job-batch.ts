@@ -8,6 +8,7 @@ import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { isSkeinError, SkeinError } from '../../errors.ts';
 import { paced } from '../../io/pace.ts';
 import { VALUE_BYTES_MAX } from '../../pipeline/limits.ts';
+import { JobOrder } from '../../runtime/client/job-order.ts';
 import { countAgain } from '../auth/guard.ts';
 import { problemOf } from '../server/problem.ts';
 import { requestKeySchema } from '../server/schemas.ts';
@@ -118,10 +119,11 @@ export async function startJobs(
   const checked = jobs.map((job, position) => check(request, starter, job, position));
   const early = await startTogether(starter, jobs, checked);
   const attempts: Promise<Outcome>[] = [];
+  const order = new JobOrder();
   for (const [position, job] of jobs.entries()) {
     // One job at a time waits for the budget, so that other batches and streams get their share.
     if (early[position] === undefined) await paced(JOB_STEPS + length / LENGTH_PER_STEP);
-    attempts.push(Promise.resolve(early[position] ?? startAlone(starter, job)));
+    attempts.push(Promise.resolve(early[position] ?? startAlone(starter, job, order)));
   }
   const outcomes = await Promise.all(attempts);
   const answers = outcomes.map(answerOf);
@@ -166,12 +168,17 @@ async function startTogether(
   });
 }
 
-async function startAlone(starter: JobStarter, job: BatchedJob): Promise<Outcome> {
-  try {
-    return accepted(await starter.alone(job), job);
-  } catch (error) {
-    return { error };
-  }
+function startAlone(starter: JobStarter, job: BatchedJob, order: JobOrder): Promise<Outcome> {
+  const start = async (): Promise<Outcome> => {
+    try {
+      return accepted(await starter.alone(job), job);
+    } catch (error) {
+      // A job that is refused for good is not sent again, so it need not stop the later ones.
+      if (mustWait({ error }) || problemOf(error).status === 503) throw error;
+      return { error };
+    }
+  };
+  return order.send([job], start).catch((error: unknown) => ({ error }));
 }
 
 function accepted(started: Started, { requestKey }: BatchedJob): Outcome {

@@ -5,6 +5,7 @@ import type { Reply } from '../../core/cell/spec/types.ts';
 import { isSkeinError, SkeinError, type ErrorCode } from '../../errors.ts';
 import type { JobSettings } from '../../records/automation/job-settings.ts';
 import type { NodeRuntime } from '../node-runtime.ts';
+import { JobOrder } from './job-order.ts';
 import { utf8Length } from '../../core/lib/json-text.ts';
 import { ENTRY_DATA_BYTES_MAX } from '../../protocol/limits.ts';
 
@@ -21,16 +22,24 @@ type Batched = { readonly job: JobSettings } & (
 /** The reply to a job, the error of its batch, or undefined if it must be sent alone. */
 export type JobOutcome = Exclude<JobReply, { type: 'error' }> | SkeinError | undefined;
 
-/** Sends the jobs in order, and returns their outcomes in that order. */
+/**
+ * Sends the jobs in order, and returns their outcomes in that order. A batch that is resent may be
+ * overtaken, so one waits for the earlier ones that have one of its `debounce` or `unique` values.
+ */
 export async function sendInBatches<Job extends Batched>(
   runtime: NodeRuntime,
   jobs: readonly Job[],
   send: (batch: Job[]) => Promise<Reply>,
 ): Promise<JobOutcome[]> {
   if (!supports(runtime.cellLevel, 'jobBatches')) return jobs.map(() => undefined);
+  const order = new JobOrder();
   const outcomesOf = async (batch: Job[]): Promise<JobOutcome[]> => {
     try {
-      const { replies } = (await send(batch)) as Extract<Reply, { type: 'jobs' }>;
+      const settings = batch.map(({ job }) => job);
+      const { replies } = (await order.send(settings, () => send(batch))) as Extract<
+        Reply,
+        { type: 'jobs' }
+      >;
       return replies.map(outcomeOf);
     } catch (error) {
       if (!isSkeinError(error)) throw error;
