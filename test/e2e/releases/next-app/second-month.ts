@@ -112,7 +112,7 @@ export async function overtakeBacklog(shop: Shop): Promise<void> {
 
 /** Requests jobs from the application, and returns their IDs. */
 export async function send(
-  { url }: Shop,
+  { url }: Pick<Shop, 'url'>,
   kind: string,
   count: number,
   fieldsOf = (_serial: number): object => ({}),
@@ -130,12 +130,12 @@ export async function send(
   return ids;
 }
 
-async function countsOf({ node }: Shop, task: string): Promise<TaskCountsJson> {
+async function countsOf({ node }: Pick<Shop, 'node'>, task: string): Promise<TaskCountsJson> {
   const { tasks } = await node.get<{ tasks: TaskCountsJson[] }>('/api/v1/queue/tasks');
   return tasks.find(({ name }) => name === task)!;
 }
 
-export async function drained(shop: Shop, task: string): Promise<TaskCountsJson> {
+export async function drained(shop: Pick<Shop, 'node'>, task: string): Promise<TaskCountsJson> {
   const isDrained = async (): Promise<boolean> => {
     await sleep(500);
     const { executing, ready, delayed } = await countsOf(shop, task);
