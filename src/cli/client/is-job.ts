@@ -19,9 +19,7 @@ export async function isFailedJob(client: Client, run: RunJson): Promise<boolean
   return run.phase === 'failed' && run.command === undefined && (await isJob(client, run));
 }
 
-/** A file of tasks has neither the inputs of a `map`, nor a parameter for an input that is a file. */
+/** A file of tasks lacks the inputs of a `map`. */
 export function canResumeJob({ name, params, moduleList }: RunJson): boolean {
-  const input = params['input'];
-  if (input !== undefined) return typeof input === 'string';
-  return !moduleList.some(({ item }) => item?.of === name);
+  return params['input'] !== undefined || !moduleList.some(({ item }) => item?.of === name);
 }

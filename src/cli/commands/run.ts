@@ -368,14 +368,14 @@ async function compileSource(
   resumption?: Resumption,
 ): Promise<RunSpec> {
   const [
-    { compileRun },
+    { compileWithKeptInput },
     { pipelineToStore: keptPipeline },
     { withOrigin },
     { runWarnings: doubtsOf },
     { withParamPaths },
     { withGiven },
   ] = await Promise.all([
-    import('../../pipeline/compile/compile.ts'),
+    import('../../pipeline/jobs/kept-input.ts'),
     import('../../pipeline/compile/partial-runs/only.ts'),
     import('../../pipeline/compile/origin.ts'),
     import('../../pipeline/check/warnings.ts'),
@@ -386,13 +386,14 @@ async function compileSource(
   const told: string[] = [];
   const onDoubt = (doubt: string): void => void told.push(doubt);
   const ref = resumption?.pushedRef;
-  const spec = await compileRun(pipeline, given, {
+  const spec = await compileWithKeptInput(pipeline, given, {
     ...options,
     directory: io.cwd,
     onDoubt,
     ...(options.out !== undefined && { isDownloaded: downloadedInto(io.env, options.out) }),
     trigger: resumption?.trigger,
     isResumed: resumption !== undefined,
+    largeInput: resumption?.largeInput,
     ...(ref !== undefined && { fetch: { ref } }),
   });
   for (const doubt of doubtsOf(spec, told)) line(io.stderr, `warning: ${doubt}`);

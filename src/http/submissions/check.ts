@@ -9,7 +9,6 @@ import { unplaceable, type OfferedNode } from '../../core/plan/explain/unplaceab
 import { planWaves } from '../../core/plan/preview/waves.ts';
 import { nextTimes } from '../../core/schedule/cron.ts';
 import { isSkeinError, type SkeinError } from '../../errors.ts';
-import { compileRun } from '../../pipeline/compile/compile.ts';
 import { ignoredEventWarning } from '../../pipeline/compile/registration.ts';
 import { suppliedParams, type PipelineOn } from '../../pipeline/fields/pipeline/on/on.ts';
 import type { Pipeline } from '../../pipeline/model.ts';
@@ -35,6 +34,7 @@ import { planOnCluster } from './cluster-plan.ts';
 import { parseSubmission } from './read.ts';
 import { previewFilesOf } from '../../io/submissions/sent-files.ts';
 import { isSharePath } from '../../core/cell/spec/shares/share-path.ts';
+import { compileWithKeptInput } from '../../pipeline/jobs/kept-input.ts';
 
 const unread: PipelineCheckJson = {
   valid: false,
@@ -72,7 +72,7 @@ export async function checkPipelineText(
     const options = { ...loaded.options, ...(sent && { sent }), isOnlySeen: true };
     const warnings = new Set<string>();
     const onTableWarning = (warning: string): void => void warnings.add(warning);
-    const spec = await compileRun(pipeline, params, { ...options, onTableWarning });
+    const spec = await compileWithKeptInput(pipeline, params, { ...options, onTableWarning });
     checkSize(withOverrides(spec, submission));
     const skipped = predictedSkips(spec.modules);
     const { concurrency } = spec;

@@ -4,7 +4,7 @@
  */
 import type { Json, RunSpec } from '../../core/cell/spec/types.ts';
 import { SkeinError } from '../../errors.ts';
-import { compileRun, type CompileOptions } from '../../pipeline/compile/compile.ts';
+import type { CompileOptions } from '../../pipeline/compile/compile.ts';
 import { loadPipeline } from '../../pipeline/load.ts';
 import type { Pipeline } from '../../pipeline/model.ts';
 import { withOrigin, type AttachedFiles } from '../../pipeline/compile/origin.ts';
@@ -13,6 +13,7 @@ import type { LocalFiles } from './local-files.ts';
 import { sentFilesOf } from './sent-files.ts';
 import { withGiven } from '../../pipeline/params/given.ts';
 import { withJobLimits } from '../../pipeline/jobs/with-job-options.ts';
+import { compileWithKeptInput } from '../../pipeline/jobs/kept-input.ts';
 
 /**
  * Compiles the text of a pipeline file into a run.
@@ -42,7 +43,7 @@ export function compileTextWith(
   return async (text, file, params, from, local) => {
     const { pipeline, options } = await loadText(text, file, from, place, local !== undefined);
     const sent = local && (await sentFilesOf(pipeline, params, local, place));
-    const spec = await compileRun(pipeline, params, {
+    const spec = await compileWithKeptInput(pipeline, params, {
       ...options,
       ...(sent && { sent }),
       onTableWarning,

@@ -18,6 +18,7 @@ import type { BlobPlace } from '../files/params/param-files.ts';
 import { putBundles, type AttachedBundle } from '../files/bundles/submit-bundles.ts';
 import { defaultFilesOf, type DefaultFiles } from '../params/given.ts';
 import { attachedBundlesOf } from './npm-packages.ts';
+import { largeInputOf } from '../jobs/text-input.ts';
 
 /** A module with `cache: strict` has this variable if its code mentions its item's position. */
 export const READS_POSITION_VARIABLE = '_SKEIN_READS';
@@ -42,6 +43,8 @@ export interface AttachedFiles {
   readonly trigger?: RunSpec['trigger'];
   /** The `mutex` and `limit` that the run was given as a job. */
   readonly jobLimits?: RunSpec['jobLimits'];
+  /** The file with its input, if that was too large for a parameter. */
+  readonly largeInput?: FilesRef;
   /** What was found out about these files for cached modules, by module name. */
   readonly cacheHints?: Readonly<Record<string, CacheHints>>;
   /** The modules that say `effectful: false`. A text that 0.7.0 has printed says so of all others too. */
@@ -157,6 +160,7 @@ export function attachedFilesOf(spec: RunSpec): AttachedFiles {
     Object.hasOwn(env, READS_POSITION_VARIABLE) ? name : [],
   );
   const defaultFiles = defaultFilesOf(spec);
+  const largeInput = largeInputOf(spec);
   return {
     ...(positionReaders.length > 0 && { positionReaders }),
     withoutEffects: modules.flatMap(({ name, hasNoEffects }) =>
@@ -170,6 +174,7 @@ export function attachedFilesOf(spec: RunSpec): AttachedFiles {
     ...(git && { git }),
     ...(trigger && { trigger }),
     ...(jobLimits && { jobLimits }),
+    ...(largeInput && { largeInput }),
     ...(hints.length === 0 ? {} : { cacheHints: Object.fromEntries(hints) }),
   };
 }

@@ -1,4 +1,8 @@
 /** How tasks get their input. */
+import { filesOfParam } from '../../core/cell/spec/files/files.ts';
+import { submittedTaskOf } from '../../core/cell/spec/submitted-task.ts';
+import { INPUT_FILE } from '../../core/cell/spec/task-modules.ts';
+import type { FilesRef, RunSpec } from '../../core/cell/spec/types.ts';
 import { sizeText } from '../../core/text/size.ts';
 import { SkeinError } from '../../errors.ts';
 import { JOB_INPUT_BYTES_MAX, VALUE_BYTES_MAX } from '../limits.ts';
@@ -8,6 +12,29 @@ export const TEXT_INPUT = {
   default: 'undefined',
   description: 'The input of the tasks, as JSON',
 } as const;
+
+/** Matches an expression that reads a parameter. */
+const READS_PARAMS = /\$\{\{(?:(?!\}\}).)*\bparams\b/;
+/** Matches the variable through which a strict cache gets the input. A file takes its place. */
+const INPUT_OF_STRICT_CACHE = new RegExp(`"${INPUT_FILE}": ?"[^"]*"`, 'g');
+
+/** Returns the file with the input of a job, if that was too large for a parameter. */
+export function largeInputOf(spec: RunSpec): FilesRef | undefined {
+  return submittedTaskOf(spec) && filesOfParam(spec.params, 'input');
+}
+
+/**
+ * @param pipeline The pipeline of a task, as JSON.
+ * @throws SkeinError REQUEST_TOO_LARGE if the task cannot take a large input
+ */
+export function checkNoExpressionReads(name: string, pipeline: string): void {
+  if (!READS_PARAMS.test(pipeline.replaceAll(INPUT_OF_STRICT_CACHE, ''))) return;
+  throw new SkeinError(
+    'REQUEST_TOO_LARGE',
+    `An expression of ${name} reads its input, which can therefore have only ${sizeText(VALUE_BYTES_MAX)}`,
+    { hint: 'Read the input in the function instead.' },
+  );
+}
 
 /** Whether an encoded input must be stored as a file. */
 export function isLargeInput(text: unknown): boolean {

@@ -448,6 +448,11 @@ function isOnItsWay(value: Value | undefined): boolean {
   return typeof value === 'object' && value.value === undefined && value.fault === '';
 }
 
+/** Whether a value is the input of an earlier job, which is a file although its parameter is text. */
+export function isLargeInput(name: string, value: Value | undefined): value is FileUpload {
+  return name === 'input' && typeof value === 'object' && value.names[0] === 'input.txt';
+}
+
 /**
  * Returns a parameter's value in the form that the API expects, or undefined to use the default.
  */
@@ -461,6 +466,7 @@ function given(
     return typeof value === 'object'
       ? value.value
       : (typeof value === 'string' && value) || undefined;
+  if (isLargeInput(name, value)) return value.value;
   // A switch that nobody has touched shows false.
   if (type === 'boolean' && required) return value === true;
   if (typeof value === 'object' || (type === 'boolean') !== (typeof value === 'boolean'))

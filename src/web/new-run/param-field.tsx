@@ -10,6 +10,7 @@ import {
   setValue,
   valueProblem,
   values,
+  isLargeInput,
 } from './new-run-model.ts';
 import { Button } from '../ui/button.tsx';
 import { InlineCodeText } from '../ui/components.tsx';
@@ -33,6 +34,7 @@ export function ParamField({ param }: { param: PipelineParamJson }) {
   const control = <Control param={param} about={about} />;
   // The control shows a plain default itself.
   const shownDefault = isFiles ? usual : required ? null : (computed ?? null);
+  const isKept = !isFiles && isLargeInput(name, values.value[name]);
   const canReset = isForTrigger.value && !required && Object.hasOwn(values.value, name);
   return (
     <div class="form-row">
@@ -46,7 +48,11 @@ export function ParamField({ param }: { param: PipelineParamJson }) {
         <span class={problem ? 'field invalid' : 'field'}>{control}</span>
       )}
       <p id={about} class="sub">
-        {[description, boundsOf(param), shownDefault === null ? '' : `Default: ${shownDefault}`]
+        {[
+          isKept ? 'The job keeps its large input unless you enter another' : description,
+          boundsOf(param),
+          shownDefault === null ? '' : `Default: ${shownDefault}`,
+        ]
           .filter((part) => part !== '')
           .join(' · ')}
       </p>

@@ -7,6 +7,7 @@ import { connect } from 'skein/tasks';
 import { BATCH_JOBS_MAX } from '../../../src/api/job-batches.ts';
 import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
 import type { RunListJson } from '../../../src/http/views/run-lists.ts';
+import type { RunPipelineJson } from '../../../src/http/views/specs.ts';
 import { repository } from '../../docs/support/pages.ts';
 import { runCli } from '../support/cli.ts';
 import { scenario } from '../support/scenario.ts';
@@ -147,6 +148,51 @@ scenario('the options of jobs', { size: 3 }, async (cluster, step) => {
     await assert.rejects(skein.trigger('size', input + input), { code: 'REQUEST_TOO_LARGE' });
   });
 
+  await step(
+    'a large input is kept by a rerun, an edit, a resume, debounce and unique',
+    async () => {
+      const large = (letter: string): string => letter.repeat(100_000);
+      const write = (fn: string): void =>
+        writeFileSync(
+          join(cwd, 'kept.ts'),
+          `import { defineTasks } from 'skein/tasks';
+        export default defineTasks(import.meta.filename)('kept', { retry: 1, fn: ${fn} });`,
+        );
+      write('(text) => { throw new Error(text[0] + text.length); }');
+      cli('trigger add kept.ts');
+      const job = await skein.trigger('kept', large('a'));
+      await assert.rejects(job.result(), /a100000/);
+      assert.match(cli(`runs rerun ${job.id}`, 1), /a100000[^]*After an edit/);
+      assert.match(cli(`runs rerun ${job.id} -p input="xy"`, 1), /Error: x2/);
+
+      const { text, params } = await node.get<RunPipelineJson>(`/api/v1/runs/${job.id}/pipeline`);
+      const edit = (pipeline: string) =>
+        node.ask('POST', '/api/v1/runs', { pipeline, params, from: job.id });
+      assert.equal((await edit(text!)).status, 202);
+      await assert.rejects(skein.attach('latest').result(), /a100000/);
+      const reading = { ...JSON.parse(text!), env: { INPUT: '${{ params.input }}' } };
+      assert.match(JSON.stringify(await edit(JSON.stringify(reading))), /reads its input/);
+
+      write('(text) => text[0] + text.length');
+      assert.match(cli(`run kept.ts --resume ${job.id}`), /result: "a100000"/);
+      assert.match(cli(`run kept.ts --resume ${job.id} -p input="xyz"`), /result: "x3"/);
+
+      cli('trigger add kept.ts');
+      const replaced = await skein.trigger('kept', large('b'), { delay: '1h', debounce: 'd' });
+      const newer = await skein.trigger('kept', large('c'), { delay: '1ms', debounce: 'd' });
+      await assert.rejects(replaced.result(), { code: 'RUN_CANCELLED' });
+      assert.equal(await newer.result(), 'c100000');
+      cli(`runs rerun ${replaced.id}`);
+      assert.equal(await skein.attach('latest').result(), 'b100000');
+
+      cli('queue pause kept');
+      await skein.trigger('kept', large('d'), { unique: 'u' });
+      const joined = await skein.trigger('kept', large('e'), { unique: 'u' });
+      cli('queue resume kept');
+      assert.equal(await joined.result(), 'd100000');
+    },
+  );
+
   await step('a postponed job keeps its attempt and its process', async () => {
     writeFileSync(
       join(cwd, 'later.ts'),
@@ -204,19 +250,24 @@ scenario('the options of jobs', { size: 3 }, async (cluster, step) => {
     await assertMutex();
   });
 
-  await step('a failed map or large input is not resumed with another input', async () => {
-    const tasks = join(import.meta.dirname, 'client-tasks.ts');
-    await assert.rejects(skein.map(failing, ['a', 'b']));
-    assert.doesNotMatch(cli('runs view latest'), /--resume/);
-    assert.match(cli(`run ${tasks}#failing --resume latest`, 2), /is a `map`/);
+  await step(
+    'a failed map is not resumed, and a large input is resumed with that input',
+    async () => {
+      const tasks = join(import.meta.dirname, 'client-tasks.ts');
+      await assert.rejects(skein.map(failing, ['a', 'b']));
+      assert.doesNotMatch(cli('runs view latest'), /--resume/);
+      assert.match(cli(`run ${tasks}#failing --resume latest`, 2), /is a `map`/);
 
-    await assert.rejects(skein.run(failing, undefined));
-    assert.match(cli('runs view latest'), /--resume/);
+      await assert.rejects(skein.run(failing, undefined));
+      assert.match(cli('runs view latest'), /--resume/);
 
-    await assert.rejects(skein.run(failing, 'x'.repeat(100_000)));
-    assert.doesNotMatch(cli('runs view latest'), /--resume/);
-    assert.match(cli(`run ${tasks}#failing --resume latest`, 2), /input/);
-  });
+      await assert.rejects(skein.run(failing, 'x'.repeat(100_000)));
+      assert.match(cli('runs view latest'), /--resume/);
+      const { params } = await node.get<RunSpec>('/api/v1/runs/latest/spec');
+      assert.match(cli(`run ${tasks}#failing --resume latest`, 1), /MODULE_THREW/);
+      assert.deepEqual((await node.get<RunSpec>('/api/v1/runs/latest/spec')).params, params);
+    },
+  );
 
   await step('the command line says when a delayed job is due', async () => {
     const job = await skein.trigger('now', undefined, { delay: '2h' });

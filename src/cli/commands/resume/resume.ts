@@ -49,6 +49,7 @@ import type { HashedFiles } from '../../../io/blobs/hashed-files.ts';
 import { updateTriggerCommand } from '../../../core/text/trigger-command.ts';
 import { submittedTaskOf } from '../../../core/cell/spec/submitted-task.ts';
 import { withJobLimits } from '../../../pipeline/jobs/with-job-options.ts';
+import { largeInputOf } from '../../../pipeline/jobs/text-input.ts';
 
 export interface ResumeFlags {
   readonly resume?: string;
@@ -97,6 +98,10 @@ export class Resumption {
   /** The trigger of the earlier run. A resumed run does the work of the same nominal time. */
   get trigger(): RunSpec['trigger'] {
     return this.#spec.trigger;
+  }
+
+  get largeInput(): FilesRef | undefined {
+    return largeInputOf(this.#spec);
   }
 
   /** Says that the earlier run's trigger does not get the files of this run. */

@@ -1,27 +1,24 @@
 /** Gives a registered task its input without compiling it again, which costs more than a short job. */
 import { isDeepStrictEqual } from 'node:util';
-import { checkInputSize, TEXT_INPUT } from '../../../pipeline/jobs/text-input.ts';
+import {
+  checkInputSize,
+  checkNoExpressionReads,
+  TEXT_INPUT,
+} from '../../../pipeline/jobs/text-input.ts';
 import { submittedTaskOf } from '../../../core/cell/spec/submitted-task.ts';
 import { usesShares } from '../../../core/cell/spec/shares/uses-shares.ts';
 import type { Json, RunSpec } from '../../../core/cell/spec/types.ts';
-import { SkeinError, tryOr } from '../../../errors.ts';
+import { tryOr } from '../../../errors.ts';
 import { textOf } from '../../../pipeline/compile/origin.ts';
 import { valueFault } from '../../../pipeline/text/map-reader.ts';
 import type { StoredTrigger } from '../../../ports/trigger-compiler.ts';
-import { INPUT_FILE } from '../../../core/cell/spec/task-modules.ts';
-import { sizeText } from '../../../core/text/size.ts';
 import type { NodeBlobs } from '../../../io/blobs/node-blobs.ts';
-import { VALUE_BYTES_MAX } from '../../../pipeline/limits.ts';
 import type { InputFile } from '../../../records/automation/job-settings.ts';
 
 /** Matches the expression with which a task takes the files or the list of another. */
 const OUTPUT_OF_TASK = /\$\{\{ needs(?:\.[\w-]+|\['[\w.-]+'\])+ \}\}/g;
 /** Matches anything else in a pipeline, as JSON, that the compiler may evaluate. */
 const EXPRESSION = /\$\{\{|"if":/;
-/** Matches an expression that reads a parameter. */
-const READS_PARAMS = /\$\{\{(?:(?!\}\}).)*\bparams\b/;
-/** Matches the variable through which a strict cache gets the input. A file takes its place. */
-const INPUT_OF_STRICT_CACHE = new RegExp(`"${INPUT_FILE}": ?"[^"]*"`, 'g');
 
 /** Returns the run that `recompile` would, or undefined if the input may change more than its parameter. */
 export function withTaskInput(
@@ -57,12 +54,7 @@ export async function storeLargeInput(
   const text = submittedTaskOf(spec) && textOf(spec);
   if (typeof text !== 'string' || !declaresOnlyInput(text)) return undefined;
   checkInputSize(input);
-  if (READS_PARAMS.test(text.replaceAll(INPUT_OF_STRICT_CACHE, '')))
-    throw new SkeinError(
-      'REQUEST_TOO_LARGE',
-      `An expression of ${spec.name} reads its input, which can therefore have only ${sizeText(VALUE_BYTES_MAX)}`,
-      { hint: 'Read the input in the function instead.' },
-    );
+  checkNoExpressionReads(spec.name, text);
   const { cid, size } = await blobs.putBytes(Buffer.from(input));
   return { cid, size };
 }
