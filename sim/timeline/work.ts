@@ -234,6 +234,7 @@ export class WorkTimeline {
       case 'taskPauses':
       case 'jobStored':
       case 'jobDropped':
+      case 'runDemoted':
       case 'runRetired':
         return;
     }

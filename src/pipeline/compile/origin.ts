@@ -18,7 +18,7 @@ import type { BlobPlace } from '../files/params/param-files.ts';
 import { putBundles, type AttachedBundle } from '../files/bundles/submit-bundles.ts';
 import { defaultFilesOf, type DefaultFiles } from '../params/given.ts';
 import { attachedBundlesOf } from './npm-packages.ts';
-import { largeInputOf } from '../jobs/text-input.ts';
+import { largeInputOf } from '../../core/cell/spec/input-file.ts';
 
 /** A module with `cache: strict` has this variable if its code mentions its item's position. */
 export const READS_POSITION_VARIABLE = '_SKEIN_READS';

@@ -1,8 +1,5 @@
 /** How tasks get their input. */
-import { filesOfParam } from '../../core/cell/spec/files/files.ts';
-import { submittedTaskOf } from '../../core/cell/spec/submitted-task.ts';
 import { INPUT_FILE } from '../../core/cell/spec/task-modules.ts';
-import type { FilesRef, RunSpec } from '../../core/cell/spec/types.ts';
 import { sizeText } from '../../core/text/size.ts';
 import { SkeinError } from '../../errors.ts';
 import { JOB_INPUT_BYTES_MAX, VALUE_BYTES_MAX } from '../limits.ts';
@@ -17,11 +14,6 @@ export const TEXT_INPUT = {
 const READS_PARAMS = /\$\{\{(?:(?!\}\}).)*\bparams\b/;
 /** Matches the variable through which a strict cache gets the input. A file takes its place. */
 const INPUT_OF_STRICT_CACHE = new RegExp(`"${INPUT_FILE}": ?"[^"]*"`, 'g');
-
-/** Returns the file with the input of a job, if that was too large for a parameter. */
-export function largeInputOf(spec: RunSpec): FilesRef | undefined {
-  return submittedTaskOf(spec) && filesOfParam(spec.params, 'input');
-}
 
 /**
  * @param pipeline The pipeline of a task, as JSON.

@@ -1,7 +1,6 @@
 /** The order of the jobs of one request, when their batches are resent or refused. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 import type { Reply } from '../../../src/core/cell/spec/types.ts';
 import { liveRunsWith } from '../../../src/core/cell/state/accessors.ts';
@@ -11,6 +10,7 @@ import { sendInBatches } from '../../../src/runtime/client/job-batches.ts';
 import type { NodeRuntime } from '../../../src/runtime/node-runtime.ts';
 import { BacklogCell } from '../../core/cell/support/backlog-cell.ts';
 
+const nextTurn = (): Promise<void> => Promise.resolve();
 const runtime = { cellLevel: LEVEL, batchSize: () => 1 } as NodeRuntime;
 
 /** Sends a batch for each input. The first one reaches the cell only after `delay`. */

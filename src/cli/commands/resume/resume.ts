@@ -49,7 +49,7 @@ import type { HashedFiles } from '../../../io/blobs/hashed-files.ts';
 import { updateTriggerCommand } from '../../../core/text/trigger-command.ts';
 import { submittedTaskOf } from '../../../core/cell/spec/submitted-task.ts';
 import { withJobLimits } from '../../../pipeline/jobs/with-job-options.ts';
-import { largeInputOf } from '../../../pipeline/jobs/text-input.ts';
+import { largeInputOf } from '../../../core/cell/spec/input-file.ts';
 
 export interface ResumeFlags {
   readonly resume?: string;

@@ -18,7 +18,6 @@ import { byDueTime, type Lane, type StoredJob } from '../state/backlog/lane.ts';
 import { isFrom } from '../state/backlog/lane.ts';
 import { failureLoadOf } from '../retention/failed-jobs.ts';
 import type { Rates } from '../state/scheduling/rates.ts';
-import { hasReserve } from '../rules/backlog/accept.ts';
 import { isPostponed } from '../state/history/postponed.ts';
 import { mayDemote, postponedUntil } from './postponed-job.ts';
 import { ChainRound, CHAINS_SCANNED_MAX } from './chain-round.ts';
@@ -246,7 +245,7 @@ export function chooseDemotions(
   countMax: number,
 ): RunNumber[] {
   const chosen: RunNumber[] = [];
-  if (liveRunCount(state) < crowdedRuns || !hasReserve(state.backlog)) return chosen;
+  if (liveRunCount(state) < crowdedRuns) return chosen;
   for (const run of state.live) {
     if (postponedUntil(run) <= now.log + DEMOTION_WAIT_MS_MIN || !mayDemote(state, run)) continue;
     if (chosen.push(run.number) === countMax) break;

@@ -1,9 +1,10 @@
 /** Gives a deployed task an input that is too large for a parameter, as `submit` compiles one. */
 import type { InputFile } from '../../../records/automation/job-settings.ts';
 import type { Cid } from '../../lib/ids.ts';
-import { filesOf } from './files/files.ts';
+import { filesOf, filesOfParam } from './files/files.ts';
+import { submittedTaskOf } from './submitted-task.ts';
 import { INPUT_FILE, isTaskModule } from './task-modules.ts';
-import type { ModuleSpec, RunSpec } from './types.ts';
+import type { FilesRef, ModuleSpec, RunSpec } from './types.ts';
 
 /** @param spec The run of a task whose input is a text parameter. */
 export function withInputFile(spec: RunSpec, { cid, size }: InputFile): RunSpec {
@@ -15,6 +16,11 @@ export function withInputFile(spec: RunSpec, { cid, size }: InputFile): RunSpec 
     modules: spec.modules.map(readingFile),
     hasInputFile: true,
   };
+}
+
+/** Returns the file with the input of a job, if that was too large for a parameter. */
+export function largeInputOf(spec: RunSpec): FilesRef | undefined {
+  return submittedTaskOf(spec) && filesOfParam(spec.params, 'input');
 }
 
 /** Returns a run from which `withInputFile` makes this one. */

@@ -15,6 +15,7 @@ import {
   type WindowSizes,
 } from '../../../core/cell/backlog/window.ts';
 import type { CellEvent, RunSpec } from '../../../core/cell/spec/types.ts';
+import { hasReserve } from '../../../core/cell/rules/backlog/accept.ts';
 import { supports } from '../../../core/cell/spec/level.ts';
 import type { RunNumber } from '../../../core/lib/ids.ts';
 import { liveRunCount } from '../../../core/cell/state/state.ts';
@@ -96,7 +97,8 @@ export class Promoter implements Duty {
     this.#wakeAt = nextPromotionAt(state, times);
     const countMax = this.#jobsPerEntry;
     const jobs = chooseJobs(state, this.#windows, times, countMax, this.#rounds);
-    const runs = this.#isCrowded ? chooseDemotions(state, times, this.#sizes, countMax) : [];
+    const mayDemote = this.#isCrowded && hasReserve(state.backlog);
+    const runs = mayDemote ? chooseDemotions(state, times, this.#sizes, countMax) : [];
     this.#propose(jobs, runs, now);
   }
 
