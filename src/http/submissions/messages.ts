@@ -30,11 +30,11 @@ export type FromThread =
     };
 
 /**
- * The store methods that a submission thread can call on the main thread. `putKnown` is excluded,
- * because a pipeline submitted over the network has no local source directory.
+ * The store methods that a submission thread can call on the main thread. Those for known files
+ * are excluded, because a pipeline submitted over the network has no local source directory.
  */
 export type StoreMethod =
-  | Exclude<keyof SubmissionStore, 'putKnown' | 'shares'>
+  | Exclude<keyof SubmissionStore, 'putKnown' | 'knownMentions' | 'shares'>
   | 'listShares'
   | 'readShare'
   | 'shareMounts';

@@ -11,6 +11,7 @@ import type { Cid } from '../../core/lib/ids.ts';
 import { SkeinError } from '../../errors.ts';
 import type { LocalFile } from '../../pipeline/files/source/find-source.ts';
 import type { NamedBlob } from '../../pipeline/files/params/param-files.ts';
+import { mentionsIn } from '../../pipeline/files/source/variable-mentions.ts';
 import { cidOf } from '../../protocol/blobs/cid.ts';
 import { packedBytes } from '../../protocol/blobs/pack-codec.ts';
 import { hashFile } from './import-file.ts';
@@ -145,6 +146,7 @@ class KnownPut {
     const named = { cid: cidOf('raw', hash('sha256', bytes, 'buffer')), size: bytes.byteLength };
     this.named[at] = named;
     this.#known.note(file, named.cid, readAt);
+    this.#known.noteMentions(file, mentionsIn(bytes));
     batch.bytes.set(at, bytes);
     return packedBytes(bytes.byteLength);
   }

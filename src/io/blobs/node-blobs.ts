@@ -204,7 +204,11 @@ export class NodeBlobs implements BlobPlace {
       },
       putLarge: (file) => this.put(createReadStream(file)),
     };
-    return putKnown(files, await FileHashCache.of(join(cacheRoot(), 'files'), folder), place, tell);
+    return putKnown(files, await this.knownMentions(folder), place, tell);
+  }
+
+  knownMentions(folder: string): Promise<FileHashCache> {
+    return FileHashCache.of(join(cacheRoot(), 'files'), folder);
   }
 
   /**

@@ -54,7 +54,11 @@ export class Uploads implements BlobPlace {
       putLarge: (file) => sendResumably(this.#door, file),
       putByPath: this.#door.putByPath,
     };
-    return putKnown(files, await FileHashCache.of(this.#cache, folder), place, tell);
+    return putKnown(files, await this.knownMentions(folder), place, tell);
+  }
+
+  knownMentions(folder: string): Promise<FileHashCache> {
+    return FileHashCache.of(this.#cache, folder);
   }
 
   async putFiles(paths: readonly string[]): Promise<readonly NamedBlob[]> {

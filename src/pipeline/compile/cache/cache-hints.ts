@@ -13,7 +13,7 @@ import type { CacheHints } from '../../../records/module.ts';
 import { fileActionOf, isPythonPath } from '../../fields/module/action/action.ts';
 import { fileParam } from '../../fields/module/items/foreach.ts';
 import type { Bundle } from '../../files/bundles/bundler-output.ts';
-import type { FoundSource } from '../../files/source/find-source.ts';
+import type { FoundSource, LocalFile } from '../../files/source/find-source.ts';
 import type { BlobPlace } from '../../files/params/param-files.ts';
 import type { ParamFiles } from '../../files/params/submit-files.ts';
 import type { Pipeline, PipelineModule } from '../../model.ts';
@@ -21,29 +21,24 @@ import { pythonReads } from '../../python/context-reads.ts';
 import { listParamsOf } from '../params/list-params.ts';
 import { selectionOf, selectionsOf, type SourceSelection } from '../../fields/module/source.ts';
 import { filesIn } from '../../files/source/selected-files.ts';
-import { createReadStream } from '../../disk.ts';
+import { MentionSearch, type SearchedVariable } from '../../files/source/variable-mentions.ts';
 import { CPUS_VARIABLE } from '../../../core/cell/cache/cpu-count.ts';
 import { filesWithSidecars } from './item-sidecars.ts';
 
 /** Larger source files are searched only for modules with items, whose position they may read. */
 const SEARCHED_BYTES_MAX = 1024 * 1024;
-/** The number of source files that are read at the same time. */
-const SEARCHED_AT_ONCE = 32;
 
 type Reads = CacheHints['reads'];
 type Mention = Reads[number] | 'cpus';
 type CodeHints = Omit<CacheHints, 'itemDigests' | 'listParams'>;
 
 /** What a source file may read if it contains the name of a variable. */
-const variableReads: readonly (readonly [string, readonly Mention[]])[] = [
-  ['SKEIN_PARAMS_FILE', ['params', 'list']],
-  ['SKEIN_ITEM_INDEX', ['index']],
-  ['SKEIN_MODULE', ['index', 'name']],
-  [CPUS_VARIABLE, ['cpus']],
-];
-
-/** A name may begin this far before the chunk in which it ends. */
-const OVERLAP_BYTES = Math.max(...variableReads.map(([variable]) => variable.length));
+const variableReads: Readonly<Record<SearchedVariable, readonly Mention[]>> = {
+  SKEIN_PARAMS_FILE: ['params', 'list'],
+  SKEIN_ITEM_INDEX: ['index'],
+  SKEIN_MODULE: ['index', 'name'],
+  [CPUS_VARIABLE]: ['cpus'],
+};
 
 const noCode: CodeHints = { reads: [], pipelineFile: '', sourceDigest: '' };
 
@@ -72,12 +67,13 @@ export async function cacheHintsOf(
   const listParams = modules.some(({ cache }) => cache) ? listParamsOf(pipeline) : [];
   const file = path.resolve(origin.directory ?? '', path.basename(origin.file));
   const selections = new Map(selectionsOf(modules).map((each) => [each.param, each]));
-  const ofSource = once((param) => sourceHints(selections.get(param)!, file, sources));
+  const { source, place } = sources;
+  const search = new MentionSearch(() => source && place?.knownMentions?.(source.root));
+  const ofSource = once((param) => sourceHints(selections.get(param)!, file, sources, search));
   const inLargeFiles = once((param) =>
-    variablesMentioned(
-      filesIn(selections.get(param)!, sources).flatMap((one) =>
-        one.size > SEARCHED_BYTES_MAX ? one.file : [],
-      ),
+    mentionedIn(
+      filesIn(selections.get(param)!, sources).filter(({ size }) => size > SEARCHED_BYTES_MAX),
+      search,
     ),
   );
   const byContent = once((param) => pipelineFileByContent(param, origin.text, sources));
@@ -116,6 +112,7 @@ export async function cacheHintsOf(
       listParams,
     });
   }
+  await search.save();
   return all;
 }
 
@@ -150,6 +147,7 @@ async function sourceHints(
   selection: SourceSelection,
   pipelineFile: string,
   { params, source, place }: HintSources,
+  search: MentionSearch,
 ): Promise<CodeHints> {
   const { param, folder } = selection;
   const tree = filesOfParam(params, param);
@@ -159,7 +157,7 @@ async function sourceHints(
     ({ file, size }) =>
       file !== pipelineFile && size <= SEARCHED_BYTES_MAX && !file.endsWith('.md'),
   );
-  const mentions = await variablesMentioned(searched.map(({ file }) => file));
+  const mentions = await mentionedIn(searched, search);
   const read = {
     reads: mentions.filter((what) => what !== 'cpus'),
     ...(mentions.includes('cpus') && { readsCpus: true }),
@@ -204,28 +202,9 @@ async function pipelineFileByContent(
   );
 }
 
-async function variablesMentioned(files: readonly string[]): Promise<Mention[]> {
-  const found = new Set<Mention>();
-  const add = (isMentioned: (variable: string) => boolean): void => {
-    for (const [variable, reads] of variableReads)
-      if (isMentioned(variable)) for (const what of reads) found.add(what);
-  };
-  const search = async (file: string): Promise<void> => {
-    let end: Buffer = Buffer.alloc(0);
-    try {
-      for await (const chunk of createReadStream(file)) {
-        const bytes = Buffer.concat([end, chunk as Buffer]);
-        add((variable) => bytes.includes(variable));
-        end = bytes.subarray(-OVERLAP_BYTES);
-      }
-    } catch {
-      // A file that can no longer be read might have mentioned anything.
-      add(() => true);
-    }
-  };
-  for (let at = 0; at < files.length; at += SEARCHED_AT_ONCE)
-    await Promise.all(files.slice(at, at + SEARCHED_AT_ONCE).map(search));
-  return [...found].sort();
+async function mentionedIn(files: readonly LocalFile[], search: MentionSearch): Promise<Mention[]> {
+  const variables = await search.variablesIn(files);
+  return [...new Set(variables.flatMap((variable) => variableReads[variable]))].sort();
 }
 
 /** Returns the digests of a parameter's files in list order, or '' if they cannot be known. */

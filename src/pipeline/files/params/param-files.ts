@@ -3,6 +3,7 @@ import type { BlobFile, FilesRef, FileTree, TreeDetails } from '../../../core/ce
 import type { SharePath } from '../../../core/cell/spec/shares/share-path.ts';
 import type { Cid } from '../../../core/lib/ids.ts';
 import type { LocalFile } from '../source/find-source.ts';
+import type { KnownMentions } from '../source/variable-mentions.ts';
 
 export interface NamedBlob {
   readonly cid: Cid;
@@ -76,6 +77,8 @@ export interface BlobPlace {
     files: readonly LocalFile[],
     tell: (done: number) => void,
   ): Promise<readonly (NamedBlob | undefined)[]>;
+  /** Opens what is known about the content of the files that `putKnown` has taken from a directory. */
+  knownMentions?(folder: string): Promise<KnownMentions>;
   /**
    * Stores a list of files that have already been uploaded.
    * @throws SkeinError BLOB_…
