@@ -1,5 +1,6 @@
 /** `skein logs` and `skein module logs`: print or follow the output of modules. */
 import { SkeinError, usageError } from '../../errors.ts';
+import { LOG_TAIL_LINES_MAX } from '../../http/limits.ts';
 import type { RunEventJson } from '../../http/views/events.ts';
 import type { RunJson } from '../../http/views/runs.ts';
 import type { Client } from '../../client/client.ts';
@@ -12,7 +13,7 @@ import {
   LogFollower,
   jsonLines,
   LogReader,
-  modulesWithLogs,
+  logsOf,
   namedLines,
   serviceNotes,
   withModuleName,
@@ -104,6 +105,7 @@ export async function printLogs(
     const reader = new LogReader(client, view.runId, {
       follow: flags.follow === true,
       attempt: flags.attempt,
+      tail: requestedLines(flags),
       timestamps: flags.timestamps,
       // Programs that read `-o jsonl` get the newer kinds of event only on request.
       steps: flags.output === 'text' || flags.timestamps,
@@ -117,6 +119,10 @@ export async function printLogs(
     const shown = loop === undefined ? view : itemsOf(view, loop);
     const print = flags.output === 'jsonl' ? jsonLines(io) : namedLines(io, shown, flags);
     if (flags.follow !== true) return await ofRun(io, shown, reader, print, signal);
+    if (view.finishedAt !== null) {
+      const code = await ofRun(io, shown, reader, print, signal);
+      return code === exitCodes.ok ? exitCodeOfFollowed(view, loop) : code;
+    }
     const crowd = new LogFollower(reader, print);
     return loop === undefined
       ? await followRun(client, view, crowd, signal)
@@ -127,6 +133,11 @@ export async function printLogs(
   } finally {
     off();
   }
+}
+
+/** As text, an unfinished last line is shown in addition to the lines of `--tail`. */
+function requestedLines({ tail, output }: LogsFlags): number | undefined {
+  return tail === undefined || output !== 'text' ? tail : Math.min(tail + 1, LOG_TAIL_LINES_MAX);
 }
 
 async function ofOne(
@@ -201,16 +212,14 @@ async function ofRun(
   signal: AbortSignal,
 ): Promise<ExitCode> {
   let code: ExitCode = exitCodes.ok;
-  for (const name of modulesWithLogs(view)) {
-    try {
-      await reader.read(name, print);
-    } catch (error) {
-      printError(io, withModuleName(name, error));
-      code = exitCodeOf(error);
+  for await (const item of reader.inTurn(logsOf(view))) {
+    if ('event' in item) print(item.module, item.event, item.service);
+    else {
+      printError(io, withModuleName(item.module, item.error));
+      code = exitCodeOf(item.error);
     }
-    if (signal.aborted) return exitCodes.interrupted;
   }
-  return code;
+  return signal.aborted ? exitCodes.interrupted : code;
 }
 
 async function followRun(
@@ -226,7 +235,7 @@ async function followRun(
   }
   await crowd.ended(final);
   if (signal.aborted || final === undefined) return exitCodes.interrupted;
-  return final.phase === 'succeeded' ? exitCodes.ok : exitCodes.runFailed;
+  return exitCodeOfFollowed(final, undefined);
 }
 
 interface FollowedItems {
@@ -258,6 +267,12 @@ async function followItems({
   if (signal.aborted) return exitCodes.interrupted;
   const view = await availableRun(client, runId, { signal });
   await crowd.ended(itemsOf(view, loop));
-  const phase = view.moduleList.find(({ name }) => name === loop)?.phase;
+  return exitCodeOfFollowed(view, loop);
+}
+
+/** Returns the exit code for a finished run, or for its `foreach` module `loop`. */
+function exitCodeOfFollowed(view: RunJson, loop: string | undefined): ExitCode {
+  const phase = (loop === undefined ? view : view.moduleList.find(({ name }) => name === loop))
+    ?.phase;
   return phase === 'succeeded' || phase === 'cached' ? exitCodes.ok : exitCodes.runFailed;
 }

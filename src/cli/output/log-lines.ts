@@ -218,7 +218,8 @@ export class LogLines {
     if (from === bytes.length) return;
     this.#open.push(bytes.subarray(from));
     this.#openBytes += bytes.length - from;
-    if (this.#openBytes > LOG_LINE_BYTES_MAX)
+    // The parts of a split line would count as several lines of `--tail`.
+    if (this.#openBytes > LOG_LINE_BYTES_MAX && this.#held === undefined)
       this.#line(
         Buffer.concat([
           ...this.#takeOpen(),

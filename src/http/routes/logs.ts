@@ -1,5 +1,4 @@
 /** Routes for the log of a module or of a whole run, as plain text or as server-sent events. */
-import { isUtf8 } from 'node:buffer';
 import { Readable } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { FastifyReply, FastifyRequest } from 'fastify';
@@ -11,6 +10,7 @@ import { addEventStream, type EventStream } from '../streams/event-stream.ts';
 import { outlineOf } from './log-outline.ts';
 import { findInLog } from './log-search.ts';
 import { LineStamper } from '../streams/line-stamper.ts';
+import { presentLogEvent, withTimeText } from '../streams/log-event-json.ts';
 import { prefixedLines, prefixOf, runLog, type RunLogEvent } from '../streams/run-log.ts';
 import {
   logHitsQuerySchema,
@@ -19,7 +19,7 @@ import {
   logQuerySchema,
   runLogQuerySchema,
 } from '../server/schemas.ts';
-import { logHitsSchema, logOutlineSchema, type LogEventJson } from '../views/events.ts';
+import { logHitsSchema, logOutlineSchema } from '../views/events.ts';
 import { presentSummary } from '../views/runs.ts';
 import { operation } from '../server/operation.ts';
 
@@ -138,12 +138,14 @@ export const logOperations = [
 function detailsOf({
   timestamps,
   steps,
+  wholeTail,
 }: {
-  readonly [name in 'timestamps' | 'steps']?: string | undefined;
-}): Pick<LogOptions, 'timestamps' | 'steps'> {
+  readonly [name in 'timestamps' | 'steps' | 'wholeTail']?: string | undefined;
+}): Pick<LogOptions, 'timestamps' | 'steps' | 'wholeTail'> {
   return {
     ...(timestamps === 'true' && { timestamps: true }),
     ...(steps === 'true' && { steps: true }),
+    ...(wholeTail === 'true' && { wholeTail: true }),
   };
 }
 
@@ -191,10 +193,6 @@ function stamped(event: LogEvent, stamper: LineStamper): LogEvent {
   if (event.type !== 'output' || event.times === undefined) return event;
   const { bytes, offset, times } = event;
   return { ...event, bytes: stamper.stamp(bytes, { offset, times: times.map(withTimeText) }) };
-}
-
-function withTimeText<T extends { readonly at: number }>(timed: T): Omit<T, 'at'> & { at: string } {
-  return { ...timed, at: new Date(timed.at).toISOString() };
 }
 
 /** A server-sent event. */
@@ -324,14 +322,4 @@ function idAfter(event: LogEvent): string | undefined {
     default:
       return undefined;
   }
-}
-
-function presentLogEvent(event: LogEvent): LogEventJson {
-  if (event.type === 'step') return withTimeText(event);
-  if (event.type !== 'output') return event;
-  const { bytes, times, ...plain } = event;
-  const rest = times === undefined ? plain : { ...plain, times: times.map(withTimeText) };
-  return isUtf8(bytes)
-    ? { ...rest, text: Buffer.from(bytes).toString('utf8') }
-    : { ...rest, base64: Buffer.from(bytes).toString('base64') };
 }

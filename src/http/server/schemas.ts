@@ -511,6 +511,9 @@ const logDetails = {
   steps: z.enum(['true', 'false']).optional().meta({
     description: 'Send a `step` event where a step begins or ends. Ignored for plain text',
   }),
+  wholeTail: z.enum(['true', 'false']).optional().meta({
+    description: 'Lift the limit of 1 MiB from `tail`',
+  }),
 };
 export const logQuerySchema = z
   .strictObject({

@@ -3,28 +3,28 @@
  * order, and running modules are interleaved.
  */
 import { StringDecoder } from 'node:string_decoder';
-import type { LogEvent, LogOptions, ModuleView, RunEvent } from '../../runtime/api.ts';
+import type { LogEvent, LogOptions, RunEvent } from '../../runtime/api.ts';
 import { isRunFinal } from '../../core/cell/state/state.ts';
+import { paced } from '../../io/pace.ts';
 import { RUN_LOG_READERS_MAX } from '../limits.ts';
 import type { RuntimeNodeApi } from '../../runtime/node-api.ts';
 import { pickModules } from '../views/lazy-reads.ts';
+import { inStartOrder, listedLog, logsInTurn, type LogSource } from './logs-in-turn.ts';
+
+/** Passing on one event costs this many steps of the event loop's budget. */
+const EVENT_STEPS = 100;
 
 /** A log event together with its module. */
-export interface RunLogEvent {
-  readonly module: string;
-  /** Set if the event belongs to the log of one of the module's services. */
-  readonly service?: string;
+export interface RunLogEvent extends LogSource {
   readonly event: LogEvent;
 }
-
-type LogSource = Omit<RunLogEvent, 'event'>;
 
 /** Returns the text in front of each line of a log. It also identifies that log. */
 export function prefixOf({ module, service }: LogSource): string {
   return service === undefined ? `${module} | ` : `${module} | [${service}] `;
 }
 
-export interface RunLogOptions extends Pick<LogOptions, 'timestamps' | 'steps'> {
+export interface RunLogOptions extends Pick<LogOptions, 'timestamps' | 'steps' | 'wholeTail'> {
   readonly follow: boolean;
   /** Whether to include the logs of services. */
   readonly withServices?: boolean;
@@ -42,20 +42,22 @@ export async function* runLog(
   const { runId, phase, started } = await api.withRun(run, { partial: true }, async (view) => ({
     runId: view.runId,
     phase: view.phase,
-    started: await pickModules(view, startOfLog),
+    started: await pickModules(view, listedLog),
   }));
   const servicesIn = (event: LogEvent): readonly string[] =>
     withServices && event.type === 'execution' ? (event.services ?? []) : [];
   if (!follow || isRunFinal(phase)) {
-    for (const module of inStartOrder(started)) {
-      const services = new Set<string>();
-      for await (const event of api.log(runId, module, options)) {
-        for (const service of servicesIn(event)) services.add(service);
-        yield { module, event };
-      }
-      for (const service of services)
-        for await (const event of api.log(runId, module, { ...options, service }))
-          yield { module, service, event };
+    const items = logsInTurn<LogEvent>(inStartOrder(started), {
+      ...options,
+      withServices,
+      open: ({ module, ...source }) => api.log(runId, module, { ...options, ...source }),
+      present: (event) => event,
+    });
+    for await (const item of items) {
+      if ('error' in item) throw item.error;
+      // Short logs never wait for anything, so many of them would block the node.
+      await paced(EVENT_STEPS);
+      yield item;
     }
     return;
   }
@@ -68,7 +70,7 @@ export async function* runLog(
   const ended = api.wait(runId, options.signal).then(
     // Some modules' events may have been missed. When the run ends, add every module that has a
     // log; duplicates are ignored.
-    (view) => readers.finish(inStartOrder(view.moduleList.flatMap((one) => startOfLog(one) ?? []))),
+    (view) => readers.finish(inStartOrder(view.moduleList.flatMap((one) => listedLog(one) ?? []))),
     (error: unknown) => readers.fail(error),
   );
   try {
@@ -90,20 +92,6 @@ export async function* runLog(
 function hasLog({ type, module, phase, printed, attempt, items }: RunEvent): boolean {
   const begun = phase === 'running' || phase === 'claimed' || printed || attempt > 1;
   return type === 'module' && module !== '' && items === null && begun;
-}
-
-type LogStart = Pick<ModuleView, 'name' | 'startedAt'>;
-
-/** Returns undefined if the module has no log. */
-function startOfLog(module: ModuleView): LogStart | undefined {
-  const { name, startedAt, items, phase, tail, tailOmitted, log, earlierExecutions } = module;
-  const isRunning = phase === 'running' || phase === 'claimed';
-  const hasPrinted = tail !== '' || tailOmitted === true || log !== null || earlierExecutions > 0;
-  return items === null && (isRunning || hasPrinted) ? { name, startedAt } : undefined;
-}
-
-function inStartOrder(modules: readonly LogStart[]): string[] {
-  return modules.toSorted((a, b) => a.startedAt - b.startedAt).map(({ name }) => name);
 }
 
 interface Offered {
@@ -134,8 +122,8 @@ class Readers {
     this.#begin();
   }
 
-  finish(modules: readonly string[]): void {
-    for (const module of modules) this.add({ module });
+  finish(logs: readonly LogSource[]): void {
+    for (const { module } of logs) this.add({ module });
     this.#isFinished = true;
     this.#wake();
   }

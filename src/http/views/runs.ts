@@ -283,6 +283,9 @@ const moduleView = z.strictObject({
     description:
       'The outputs in `files` that were saved or published, and that the nodes no longer keep',
   }),
+  tailIndex: z.string().exactOptional().meta({
+    description: "Set only if `tail` is the module's whole log. Its format is internal",
+  }),
   tailOmitted: z.literal(true).exactOptional().meta({
     description:
       "Set if `tail` is empty because it is unreachable, or too much for one response. Read the module's log instead",

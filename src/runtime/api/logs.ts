@@ -118,5 +118,10 @@ export interface LogOptions {
    * @default all
    */
   readonly tail?: number;
+  /**
+   * Whether `tail` returns all its lines, even if they exceed 1 MiB.
+   * @default false
+   */
+  readonly wholeTail?: boolean;
   readonly signal?: AbortSignal;
 }

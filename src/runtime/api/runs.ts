@@ -289,6 +289,11 @@ export interface ModuleView extends PassthroughFields, ConditionFields {
   readonly error: ModuleError | null;
   /** The end of the module's log, at most 2 KB. */
   readonly tail: string;
+  /**
+   * Set only if `tail` is the module's whole log, and not empty. It encodes the times and step
+   * boundaries of that log, in an internal format.
+   */
+  readonly tailIndex?: string;
   /** Set if `values` is empty because no reachable node has them. See `ReadOptions.partial`. */
   readonly valuesUnavailable?: true;
   /** Set if `tail` is empty because it is unreachable, or too much for one view. Read the log. */

@@ -19,7 +19,13 @@ import { run } from '../flow.ts';
 import { LogAnnotations } from './annotations.ts';
 import type { LogResponse, LogRequests } from './requests.ts';
 import { lastLines, type ReadLogBlob } from './last-lines.ts';
-import { LOG_RETRY_MAX_MS, LOG_RETRY_MS, LOG_PIECE_BYTES, LOG_RECORD_WAIT_MS } from './limits.ts';
+import {
+  LOG_LAST_BYTES_MAX,
+  LOG_RETRY_MAX_MS,
+  LOG_RETRY_MS,
+  LOG_PIECE_BYTES,
+  LOG_RECORD_WAIT_MS,
+} from './limits.ts';
 import { servicesOf } from './service-view.ts';
 import { partOfTail, placeInBlob, retainedRangeOf, wholeCharacters } from './stored.ts';
 import type { ExecutionLog, ModuleLogs } from './view.ts';
@@ -45,6 +51,8 @@ export interface FollowerInit {
    * @default all
    */
   readonly tail?: number | undefined;
+  /** Whether those lines may exceed `LOG_LAST_BYTES_MAX`. */
+  readonly wholeTail?: boolean;
   /** Whether `output` events have `times`. */
   readonly timestamps?: boolean;
   /** Whether to emit `step` events. */
@@ -179,9 +187,11 @@ export class LogFollower {
 
   /** Finds where the last `tail` lines of the log start, and continues reading from there. */
   #place(logs: ModuleLogs): void {
-    const { asks, readBlob, before, tail = 0 } = this.#init;
+    const { asks, readBlob, before, tail = 0, wholeTail } = this.#init;
+    // The limits on the size and number of logs still bound a whole tail.
+    const bytesMax = wholeTail === true ? Infinity : LOG_LAST_BYTES_MAX;
     const executions = logs.executions.filter((execution) => this.#wants(execution));
-    run(lastLines({ asks, readBlob, executions, lines: tail, before }), {
+    run(lastLines({ asks, readBlob, executions, lines: tail, bytesMax, before }), {
       wanted: () => this.#next !== undefined,
       done: (start) => {
         if (start instanceof Error) return this.#fail(start);

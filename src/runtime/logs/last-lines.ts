@@ -6,7 +6,7 @@
 import type { LogPosition } from '../api.ts';
 import { attempt, wait, type Flow } from '../flow.ts';
 import type { LogResponse, LogRequests } from './requests.ts';
-import { LOG_LAST_BYTES_MAX, LOG_PIECE_BYTES } from './limits.ts';
+import { LOG_PIECE_BYTES } from './limits.ts';
 import { retainedRangeOf, partOfTail, placeInBlob, type RetainedRange } from './stored.ts';
 import type { ExecutionLog } from './view.ts';
 
@@ -25,6 +25,8 @@ export interface LastLinesInit {
   readonly readBlob: ReadLogBlob;
   readonly executions: readonly ExecutionLog[];
   readonly lines: number;
+  /** The search stops after about this many bytes, even within a line. */
+  readonly bytesMax: number;
   /** Only lines before this position count; undefined for the whole log. */
   readonly before: LogPosition | undefined;
 }
@@ -36,7 +38,7 @@ export interface LastLinesInit {
 export function* lastLines(init: LastLinesInit): Flow<LogPosition | 'over' | Error> {
   const { executions, before } = init;
   let start: LogPosition = before ?? { fence: 0, offset: 0 };
-  let left = { lines: init.lines, bytes: LOG_LAST_BYTES_MAX };
+  let left = { lines: init.lines, bytes: init.bytesMax };
   for (const [at, execution] of executions.toReversed().entries()) {
     const { fence } = execution;
     const kept = yield* keptNow(init, execution);

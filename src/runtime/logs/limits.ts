@@ -23,6 +23,6 @@ export const LOG_RETRY_MAX_MS = 1_000;
 export const LOG_RECORD_WAIT_MS = 10_000;
 /**
  * The maximum number of bytes scanned and returned for the last lines of a log, however long the
- * lines are.
+ * lines are, unless the reader asks for `wholeTail`.
  */
 export const LOG_LAST_BYTES_MAX = 1024 * 1024;

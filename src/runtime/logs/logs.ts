@@ -60,6 +60,7 @@ export class Logs {
       after,
       before,
       tail,
+      wholeTail = false,
       timestamps = false,
       steps = false,
       service,
@@ -86,6 +87,7 @@ export class Logs {
       after,
       before,
       tail,
+      wholeTail,
       timestamps,
       steps,
     });

@@ -6,7 +6,6 @@
 import type { LogRef } from '../../core/cell/spec/types.ts';
 import { utf8Length } from '../../core/lib/json-text.ts';
 import { truncationMarker } from '../../core/lib/truncation-marker.ts';
-import type { ExecutionLog } from './view.ts';
 
 export interface LogPart {
   /** The offset of the part's first byte in the original output. */
@@ -53,7 +52,13 @@ export function placeInBlob(
 }
 
 /** Returns the retained range of a finished execution's output. */
-export function retainedRangeOf({ log, tail }: Pick<ExecutionLog, 'log' | 'tail'>): RetainedRange {
+export function retainedRangeOf({
+  log,
+  tail,
+}: {
+  readonly log: LogRef | null;
+  readonly tail: string;
+}): RetainedRange {
   if (log === null) {
     const { before, total } = readTail(tail);
     return { end: total, cutAt: 0, cut: before };
@@ -73,8 +78,14 @@ export function partOfTail(tail: string, offset: number): LogPart | undefined {
   return { offset, next: total, bytes: bytes.subarray(from) };
 }
 
+const CUT_MARKER = /^\[(\d+) bytes cut\]\n/;
+
+export function isCutTail(tail: string): boolean {
+  return CUT_MARKER.test(tail);
+}
+
 function readTail(tail: string) {
-  const cut = /^\[(\d+) bytes cut\]\n/.exec(tail);
+  const cut = CUT_MARKER.exec(tail);
   const before = cut === null ? 0 : Number(cut[1]);
   const bytes = new TextEncoder().encode(tail);
   const mark = cut === null ? 0 : utf8Length(cut[0]);

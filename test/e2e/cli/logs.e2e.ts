@@ -168,3 +168,63 @@ scenario('module logs can be read from any node', { size: 4, slots: 1 }, async (
     assert.equal(tailed.stdout, `talk  | ${LINES}\ntalk  | the end\n`);
   });
 });
+
+scenario('`skein logs` fetches what it prints', { size: 1 }, async (cluster, step) => {
+  const node = cluster.alive[0]!;
+  const skein = (...words: string[]) => runCli(cluster, [...words, '--data-dir', node.dataDir]);
+  const marker = join(cluster.root, 'tried');
+  const modules = {
+    plain: { run: 'echo plain', cache: true },
+    stepped: {
+      steps: [
+        { name: 'first', run: 'printf one' },
+        { name: 'second', run: 'echo two' },
+      ],
+    },
+    failing: { run: 'echo failing; exit 3', 'continue-on-error': true },
+    retried: { run: `echo try; test -e ${marker} || { touch ${marker}; exit 1; }`, retry: 2 },
+    long: { run: "seq -f '%0100g' 30000" },
+  };
+  const file = join(cluster.root, 'mixed.yaml');
+  writeFileSync(file, JSON.stringify({ name: 'mixed', modules }));
+
+  for (const [when, short] of [
+    ['in a first run', ['plain', 'stepped', 'failing']],
+    ['when a result is cached', ['plain', 'stepped', 'failing', 'retried']],
+  ] as const)
+    await step(`the view of a short log gives the events of its stream ${when}`, async () => {
+      const ran = await skein('run', file);
+      assert.equal(ran.code, 0, ran.stderr);
+      const { moduleList } = await node.get<RunJson>('/api/v1/runs/latest');
+      const whole = moduleList.filter(({ tailIndex }) => tailIndex !== undefined);
+      assert.deepEqual(
+        whole.map(({ name }) => name),
+        short,
+      );
+      const options = ['-o', 'jsonl', '--timestamps', '--tail', '2'];
+      const eventsOf = async (...module: string[]): Promise<{ module: string }[]> =>
+        (await skein('logs', 'latest', ...module, ...options)).stdout
+          .trim()
+          .split('\n')
+          .map((text) => JSON.parse(text));
+      const all = await eventsOf();
+      for (const name of short)
+        assert.deepEqual(
+          all.filter(({ module }) => module === name),
+          await eventsOf(name),
+        );
+    });
+
+  await step(
+    'a tail of 2 MB loses no line, while the API still stops at 1 MiB by default',
+    async () => {
+      const lines = (await skein('logs', 'latest', 'long', '--tail', '20000')).stdout.split('\n');
+      assert.deepEqual(
+        [lines.length, Number(lines[0]), Number(lines.at(-2))],
+        [20_001, 10_001, 30_000],
+      );
+      const limited = await node.fetch('/api/v1/runs/latest/modules/long/log?tail=20000');
+      assert.equal((await limited.text()).length, 1024 * 1024);
+    },
+  );
+});

@@ -5,6 +5,15 @@ import { isSkeinError, SkeinError } from '../../../errors.ts';
 import type { LogEventJson, RunEventJson } from '../../../http/views/events.ts';
 import type { ModuleJson, RunJson } from '../../../http/views/runs.ts';
 import type { Client } from '../../../client/client.ts';
+import { isNotUnderstood } from '../../../client/old-node.ts';
+import { presentLogEvent } from '../../../http/streams/log-event-json.ts';
+import {
+  inStartOrder,
+  listedLog,
+  logsInTurn,
+  type ListedLog,
+  type LogItem,
+} from '../../../http/streams/logs-in-turn.ts';
 import { oneLine, titleOf } from '../../output/format.ts';
 import { line, type CliIo } from '../../io.ts';
 import { LOG_STREAMS_MAX } from '../../limits.ts';
@@ -21,6 +30,8 @@ export interface LogReading {
   readonly follow: boolean;
   /** Limits the output to this attempt. */
   readonly attempt?: number | undefined;
+  /** Requests only this many of the last lines. A node of the previous release sends all. */
+  readonly tail?: number | undefined;
   /** Whether to request the time of each line. */
   readonly timestamps?: boolean | undefined;
   /** Whether to request step boundaries. */
@@ -39,78 +50,125 @@ export class LogReader {
   readonly #client: Client;
   readonly #path: string;
   readonly #query: string;
-  readonly #signal: AbortSignal;
-  readonly #service: string | undefined;
-  readonly #withServices: boolean;
-  readonly #onOmittedService: LogReading['onOmittedService'];
+  readonly #reading: LogReading;
+  /** The query parameters for the last lines; '' once a node has refused them. */
+  #tailQuery: string;
   /** The number of open streams of services that accompany a module's. */
   #serviceStreams = 0;
 
   constructor(client: Client, runId: string, reading: LogReading) {
-    const { follow, attempt, timestamps = false, steps = false, signal } = reading;
+    const { follow, attempt, tail, timestamps = false, steps = false } = reading;
     const details = `${timestamps ? '&timestamps=true' : ''}${steps ? '&steps=true' : ''}`;
     this.#client = client;
     this.#path = `/api/v1/runs/${encodeURIComponent(runId)}`;
     this.#query = `?follow=${follow}${attempt === undefined ? '' : `&attempt=${attempt}`}${details}`;
-    this.#signal = signal;
-    this.#service = reading.service;
-    this.#withServices = reading.withServices === true;
-    this.#onOmittedService = reading.onOmittedService;
+    this.#tailQuery = tail === undefined ? '' : `&tail=${tail}&wholeTail=true`;
+    this.#reading = reading;
+  }
+
+  /** Yields the logs of these modules, one after another. */
+  async *inTurn(logs: readonly ListedLog[]): AsyncGenerator<LogItem<LogEventJson>, void, void> {
+    const { service: only, withServices = false, signal } = this.#reading;
+    // The view has no logs of services.
+    const wanted = only === undefined ? logs : logs.map((log) => ({ ...log, short: undefined }));
+    const items = logsInTurn(wanted, {
+      ...this.#reading,
+      withServices: withServices && only === undefined,
+      open: ({ module, service }) =>
+        service === undefined ? this.#events(module, only) : this.#serviceEvents(module, service),
+      present: presentLogEvent,
+    });
+    for await (const item of items) {
+      if (signal.aborted) return;
+      yield item;
+      if ('event' in item) this.#noteOmitted(item.module, item.event);
+    }
   }
 
   /**
-   * Prints a module's log.
+   * Prints a module's log, and those of its services as their output arrives.
    * @returns The `end` event, which has the module's phase, or undefined if reading was aborted.
    */
   async read(module: string, print: Print): Promise<LogEnd | undefined> {
-    if (this.#service !== undefined) return await this.#readOne(module, print, this.#service);
+    const { service: only, withServices = false } = this.#reading;
     const services = new Map<string, Promise<void> | undefined>();
-    const end = await this.#readOne(module, (name, event) => {
-      print(name, event);
-      for (const service of event.type === 'execution' ? (event.services ?? []) : [])
-        if (!this.#withServices) this.#onOmittedService?.(name, service);
-        else if (!services.has(service)) {
-          const isFull = this.#serviceStreams >= LOG_STREAMS_MAX;
-          const reading = isFull ? undefined : this.#readService(module, print, service);
-          // The error is thrown below, after the module's own log.
-          reading?.catch(() => undefined);
-          services.set(service, reading);
-        }
-    });
+    let end: LogEnd | undefined;
+    for await (const event of this.#events(module, only)) {
+      print(module, event);
+      if (event.type === 'end') end = event;
+      this.#noteOmitted(module, event);
+      for (const service of withServices && only === undefined ? servicesIn(event) : []) {
+        if (services.has(service)) continue;
+        const isFull = this.#serviceStreams >= LOG_STREAMS_MAX;
+        const reading = isFull ? undefined : this.#readService(module, print, service);
+        // The error is thrown below, after the module's own log.
+        reading?.catch(() => undefined);
+        services.set(service, reading);
+      }
+    }
     for (const [service, reading] of services)
       await (reading ?? this.#readService(module, print, service));
     return end;
   }
 
-  /** Prints a service's output without the notes about attempts, which the module's log has. */
-  async #readService(module: string, print: Print, service: string): Promise<void> {
-    const printOutput: Print = (name, event) => {
-      // `idle` releases the lines that `--tail` holds back.
-      if (['output', 'idle', 'end'].includes(event.type)) print(name, event, service);
-    };
-    this.#serviceStreams++;
-    await this.#readOne(module, printOutput, service).finally(() => this.#serviceStreams--);
+  #noteOmitted(module: string, event: LogEventJson): void {
+    const { service: only, withServices, onOmittedService } = this.#reading;
+    if (withServices === true || only !== undefined) return;
+    for (const service of servicesIn(event)) onOmittedService?.(module, service);
   }
 
-  async #readOne(module: string, print: Print, service?: string): Promise<LogEnd | undefined> {
+  async #readService(module: string, print: Print, service: string): Promise<void> {
+    this.#serviceStreams++;
+    try {
+      for await (const event of this.#serviceEvents(module, service)) print(module, event, service);
+    } finally {
+      this.#serviceStreams--;
+    }
+  }
+
+  /** Yields a service's output without the notes about attempts, which the module's log has. */
+  async *#serviceEvents(module: string, service: string): AsyncGenerator<LogEventJson, void, void> {
+    for await (const event of this.#events(module, service))
+      // `idle` releases the lines that `--tail` holds back.
+      if (['output', 'idle', 'end'].includes(event.type)) yield event;
+  }
+
+  async *#events(module: string, service?: string): AsyncGenerator<LogEventJson, void, void> {
     const ofService = service === undefined ? '' : `&service=${encodeURIComponent(service)}`;
+    const path = `${this.#path}/modules/${encodeURIComponent(module)}/log${this.#query}${ofService}`;
     const announced = new Set<number>();
-    for await (const { data } of this.#client.events(
-      `${this.#path}/modules/${encodeURIComponent(module)}/log${this.#query}${ofService}`,
-      0,
-      this.#signal,
-    )) {
+    for await (const { data } of this.#stream(path)) {
       const event = JSON.parse(data) as LogEventJson;
       if (event.type === 'execution') {
         // A stream that resumes before an execution's first output announces it again.
         if (announced.has(event.fence)) continue;
         announced.add(event.fence);
       }
-      print(module, event);
-      if (event.type === 'end') return event;
+      yield event;
     }
-    return undefined;
   }
+
+  /** A node of the previous release would cut a long tail short, so it is asked for the whole log. */
+  async *#stream(path: string): ReturnType<Client['events']> {
+    const { signal } = this.#reading;
+    const tailQuery = this.#tailQuery;
+    let position = '0';
+    try {
+      for await (const event of this.#client.events(path + tailQuery, 0, signal)) {
+        position = event.id || position;
+        yield event;
+      }
+    } catch (error) {
+      if (tailQuery === '' || !isNotUnderstood(error)) throw error;
+      this.#tailQuery = '';
+      // The stream may have failed over to such a node after it had begun.
+      yield* this.#client.events(position === '0' ? path : `${path}&after=${position}`, 0, signal);
+    }
+  }
+}
+
+function servicesIn(event: LogEventJson): readonly string[] {
+  return event.type === 'execution' ? (event.services ?? []) : [];
 }
 
 /** Returns a function that says on stderr where a service's output is, once for each name. */
@@ -181,33 +239,9 @@ export function namedLines(
   };
 }
 
-/** Returns the names of the modules that have a log, ordered by start time. */
-export function modulesWithLogs({ moduleList }: RunJson): string[] {
-  return moduleList
-    .filter(hasLog)
-    .toSorted(byStart)
-    .map(({ name }) => name);
-}
-
-/**
- * Whether the module is running, has printed output, or has an earlier execution whose log may be
- * lost.
- */
-function hasLog({ items, phase, tail, tailOmitted, log, earlierExecutions }: ModuleJson): boolean {
-  // A `foreach` module has no log of its own; only its items do.
-  if (items !== null) return false;
-  return (
-    phase === 'running' ||
-    phase === 'claimed' ||
-    tail !== '' ||
-    tailOmitted === true ||
-    log !== null ||
-    earlierExecutions > 0
-  );
-}
-
-function byStart(a: ModuleJson, b: ModuleJson): number {
-  return (a.startedAt ?? '').localeCompare(b.startedAt ?? '');
+/** Returns the modules that have a log, ordered by start time. */
+export function logsOf({ moduleList }: RunJson): ListedLog[] {
+  return inStartOrder(moduleList.flatMap((module) => listedLog(module) ?? []));
 }
 
 /** Returns the error with the module's name added to its message. */
@@ -297,7 +331,7 @@ export class LogFollower {
    */
   async ended(final: RunJson | undefined): Promise<void> {
     this.stop();
-    for (const name of final === undefined ? [] : modulesWithLogs(final)) this.#add(name);
+    for (const { module } of final === undefined ? [] : logsOf(final)) this.#add(module);
     while (this.#reading.size > 0) await Promise.all(this.#reading);
     if (this.#error !== undefined) throw this.#error;
   }

@@ -8,21 +8,19 @@ import { isSkeinError } from '../../../errors.ts';
 import { PAGE_LIMIT_MAX } from '../../../http/limits.ts';
 import type { RunJson, RunSummaryJson } from '../../../http/views/runs.ts';
 import type { Client } from '../../../client/client.ts';
-import { LogReader, modulesWithLogs } from '../../client/following/run-logs.ts';
+import { LogReader, logsOf } from '../../client/following/run-logs.ts';
 import { exitCodes, type ExitCode } from '../../exit-codes.ts';
 import { line, type CliIo } from '../../io.ts';
 import { GREP_MATCHES_DEFAULT } from '../../limits.ts';
 import { oneLine, titleOf } from '../../output/format.ts';
 import { printData } from '../../output/output.ts';
 import type { Find } from './line-matcher.ts';
-import { searchModule, type Match } from './search-module.ts';
+import { ModuleSearch, type Match } from './search-module.ts';
 import { hasStoredStdout } from './stored-stdout.ts';
 import { availableRun } from '../../client/available.ts';
 import type { LogsFlags } from './flags.ts';
 
 const grepCodes = { match: 0, noMatch: 1, error: 2 } as const;
-/** The number of logs that are read concurrently. */
-const READERS = 8;
 /** The most gaps that are described. The rest are counted. */
 const GAPS_SHOWN_MAX = 20;
 /** An estimate of what a short log's timestamps add to its size in the run's record. */
@@ -83,7 +81,7 @@ export class LogSearch {
       signal,
     };
     const reader = new LogReader(client, run.runId, reading);
-    const modules = modulesWithLogs(run).filter((name) => only?.has(name) ?? true);
+    const logs = logsOf(run).filter(({ module }) => only?.has(module) ?? true);
     const titles = new Map(run.moduleList.map((module) => [module.name, titleOf(module)]));
     if (hasStoredStdout(run)) this.#redirected.push(run.shortId);
     const dropped = possiblyDroppedLogs(run).filter((name) => only?.has(name) ?? true).length;
@@ -92,19 +90,22 @@ export class LogSearch {
         run.shortId,
         `the run printed more short logs than are kept, so those of up to ${dropped} modules may be missing`,
       );
-    for (let first = 0; first < modules.length && !this.#isOver; first += READERS) {
-      const names = modules.slice(first, first + READERS);
-      const wanted = this.#limit + 1 - this.#matches;
-      const found = await Promise.all(
-        names.map((name) => searchModule(reader, name, find, wanted)),
-      );
-      for (const [at, { matches, gaps }] of found.entries()) {
-        const name = names[at]!;
-        const title = oneLine(titles.get(name) ?? name);
-        for (const match of matches) this.#print(run, name, title, match);
-        for (const gap of gaps) this.#reportGap(`${run.shortId} ${title}`, gap);
+    const report = (search: ModuleSearch): void => {
+      const { matches, gaps } = search.finish();
+      const title = oneLine(titles.get(search.module) ?? search.module);
+      for (const match of matches) this.#print(run, search.module, title, match);
+      for (const gap of gaps) this.#reportGap(`${run.shortId} ${title}`, gap);
+    };
+    let search: ModuleSearch | undefined;
+    for await (const item of reader.inTurn(logs)) {
+      if (search?.module !== item.module) {
+        if (search !== undefined) report(search);
+        search = new ModuleSearch(item.module, find, this.#limit + 1 - this.#matches);
       }
+      if (!search.isFull) search.take(item);
+      if (search.isFull) break;
     }
+    if (search !== undefined) report(search);
   }
 
   /** Says what was left out, and returns the exit code that grep would. */

@@ -1,7 +1,7 @@
 /** Searches the log of one module and of its services, and lists the parts that are unavailable. */
 import { isSkeinError } from '../../../errors.ts';
+import type { LogItem } from '../../../http/streams/logs-in-turn.ts';
 import type { LogEventJson } from '../../../http/views/events.ts';
-import type { LogReader } from '../../client/following/run-logs.ts';
 import { LineMatcher, type Find } from './line-matcher.ts';
 
 export interface Match {
@@ -10,7 +10,7 @@ export interface Match {
   readonly text: string;
 }
 
-export interface ModuleFindings {
+interface ModuleFindings {
   readonly matches: readonly Match[];
   /** The reasons why parts of the log were not searched. */
   readonly gaps: readonly string[];
@@ -25,47 +25,61 @@ const lossReasons = {
   silent: 'is unavailable, because there is no response from',
 } as const;
 
-/** @throws SkeinError if the error is not specific to this log, such as API_UNREACHABLE. */
-export async function searchModule(
-  reader: LogReader,
-  module: string,
-  find: Find,
-  matchesMax: number,
-): Promise<ModuleFindings> {
-  const matches: Match[] = [];
-  const gaps: string[] = [];
-  /** The execution that is being read, for the module itself and for each service. */
-  const current = new Map<string | undefined, { fence: number; lines: LineMatcher }>();
+export class ModuleSearch {
+  readonly module: string;
+  readonly #find: Find;
+  readonly #matchesMax: number;
+  readonly #matches: Match[] = [];
+  readonly #gaps: string[] = [];
+  /** The execution that is being read, of the module itself or of a service. */
+  #current: { fence: number; service: string | undefined; lines: LineMatcher } | undefined;
 
-  const take = (_module: string, event: LogEventJson, service?: string): void => {
+  constructor(module: string, find: Find, matchesMax: number) {
+    this.module = module;
+    this.#find = find;
+    this.#matchesMax = matchesMax;
+  }
+
+  /** Whether the rest of the log cannot add a match. */
+  get isFull(): boolean {
+    return this.#matches.length >= this.#matchesMax;
+  }
+
+  /** @throws SkeinError if the item is an error that is not specific to this log. */
+  take(item: LogItem<LogEventJson>): void {
+    if ('error' in item) return this.#takeError(item.error);
+    const { event, service } = item;
     if (event.type === 'lost')
-      gaps.push(`the log of attempt ${event.attempt} ${lossReasons[event.why]} node ${event.node}`);
-    if (event.type !== 'output' || matches.length >= matchesMax) return;
+      this.#gaps.push(
+        `the log of attempt ${event.attempt} ${lossReasons[event.why]} node ${event.node}`,
+      );
+    if (event.type !== 'output') return;
     const { fence, attempt, offset, next, text, base64 = '' } = event;
-    if (current.get(service)?.fence !== fence) {
-      current.get(service)?.lines.end();
-      const lines = new LineMatcher(find, (found) => {
-        if (matches.length < matchesMax)
-          matches.push({ ...(service !== undefined && { service }), attempt, text: found });
+    if (this.#current?.fence !== fence || this.#current.service !== service) {
+      this.#current?.lines.end();
+      const lines = new LineMatcher(this.#find, (found) => {
+        if (!this.isFull)
+          this.#matches.push({ ...(service !== undefined && { service }), attempt, text: found });
       });
-      current.set(service, { fence, lines });
+      this.#current = { fence, service, lines };
     }
-    const { lines } = current.get(service)!;
+    const { lines } = this.#current;
     const bytes = text === undefined ? Buffer.from(base64, 'base64') : Buffer.from(text);
     // The marker of a truncation differs in length from the range of offsets that it covers.
     if (next - offset === bytes.length) return lines.take(bytes);
     lines.end();
     lines.take(Buffer.from(bytes.toString().replace(TRUNCATION_MARKER, '')));
-    gaps.push(`part of the log of attempt ${attempt} was cut, because it was too long`);
-  };
+    this.#gaps.push(`part of the log of attempt ${attempt} was cut, because it was too long`);
+  }
 
-  try {
-    await reader.read(module, take);
-  } catch (error) {
+  #takeError(error: unknown): void {
     if (!isSkeinError(error, 'BLOB_NOT_FOUND') && !isSkeinError(error, 'RUN_NOT_FOUND'))
       throw error;
-    gaps.push(error.message);
+    this.#gaps.push(error.message);
   }
-  for (const { lines } of current.values()) lines.end();
-  return { matches, gaps };
+
+  finish(): ModuleFindings {
+    this.#current?.lines.end();
+    return { matches: this.#matches, gaps: this.#gaps };
+  }
 }

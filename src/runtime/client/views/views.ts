@@ -37,6 +37,7 @@ import type {
   RunView,
   Status,
 } from '../../api.ts';
+import { isTailWhole } from '../../logs/whole-tail.ts';
 import { NODE_MODULES_SHOWN_MAX } from '../../limits.ts';
 import { runWaitText } from '../../../core/plan/explain/waits.ts';
 import { approvalsField, waitsForField } from '../../waits/views.ts';
@@ -391,6 +392,7 @@ export function moduleView(
     exitCode: outcome?.exitCode ?? null,
     error: shownErrorOf(module),
     tail: outcome?.tail ?? '',
+    ...(isTailWhole(module) && { tailIndex: outcome!.logIndex ?? '' }),
     ...(outcome?.packedValues && { valuesUnavailable: true }),
     ...(outcome?.packedLog && { tailOmitted: true }),
     log: shownLog(outcome?.log),

@@ -118,6 +118,56 @@ test('--tail prints the last lines, even without a trailing newline', async (t) 
   assert.equal((await cli.run(['logs', runId, 'split', '--tail', '3'])).stdout, 'b\nc\nd\nhalf');
 });
 
+test('--tail requests only its lines, and counts a long line once', async (t) => {
+  const { bed: cli, api, runId } = await bed(t);
+  const long = 'x'.repeat(100_000);
+  api.printed.set('split', printed(8, 1, 'node1', 'a\nb\n', long, long, '\n'));
+  const log = t.mock.method(api, 'log').mock;
+  assert.equal(
+    (await cli.run(['logs', runId, 'split', '--tail', '2'])).stdout,
+    `b\n${long}${long}\n`,
+  );
+  const { tail, wholeTail } = log.calls[0]!.arguments[2]!;
+  assert.deepEqual([tail, wholeTail], [3, true]);
+});
+
+test('--tail reads the whole log from a node that would cut a long tail short', async (t) => {
+  const { bed: cli, api, runId } = await bed(t);
+  api.printed.set('split', printed(8, 1, 'node1', 'a\nb\nc\n'));
+  const log = api.log.bind(api);
+  api.log = (run, module, options) => {
+    if (options?.wholeTail)
+      throw new SkeinError('REQUEST_INVALID', 'unknown key', { problems: [] });
+    assert.equal(options?.tail, undefined);
+    return log(run, module, options);
+  };
+  assert.deepEqual(await cli.run(['logs', runId, 'split', '--tail', '2']), {
+    code: 0,
+    stdout: 'b\nc\n',
+    stderr: '',
+  });
+});
+
+test('short logs are printed, followed and searched without requests, and keep their steps', async (t) => {
+  const { bed: cli, api, runId } = await bed(t);
+  api.play(runId);
+  api.module(runId, 'split', 'succeeded', { tail: 'one\ntwo\n', tailIndex: '0 0\n4 0 ["test"]\n' });
+  api.module(runId, 'encode', 'failed', { tail: 'three', tailIndex: '' });
+  api.finish(runId, 'failed');
+  const log = t.mock.method(api, 'log').mock;
+  const all = {
+    stdout: 'split  | one\nsplit  | two\nencode | three\n',
+    stderr: 'split    --- step test\n',
+  };
+  assert.deepEqual(await cli.run(['logs', runId]), { code: 0, ...all });
+  assert.deepEqual(await cli.run(['logs', runId, '-f']), { code: 1, ...all });
+  assert.equal(
+    (await cli.run(['logs', runId, '--grep', '^t'])).stdout,
+    'split | two\nencode | three\n',
+  );
+  assert.equal(log.callCount(), 0);
+});
+
 test('a combined log prefixes whole lines with module names, and uses colour only on a terminal', async (t) => {
   const { bed: cli, api, runId } = await bed(t);
   api.play(runId);
