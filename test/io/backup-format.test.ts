@@ -29,6 +29,12 @@ test('decodes a backup that arrives one byte at a time', async () => {
   assert.deepEqual([summary, seen], [{ runs: 1 }, ['state', 'name 7 content']]);
 });
 
+test('records that are written together give the same file as single ones', async () => {
+  const group = [recordOf('cid', 'name'), recordOf('padding', ''), recordOf('blob', 'content')];
+  const parts = [recordOf('section', 'state'), group, recordOf('summary', '{"runs":1}')];
+  assert.deepEqual(await buffer(encodeBackup(parts)), file);
+});
+
 test('the backup reader detects truncation, corrupted bytes and trailing data', async () => {
   const damaged: Uint8Array[] = [Buffer.concat([file, Buffer.of(0)])];
   for (const [at, byte] of file.entries())

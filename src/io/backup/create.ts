@@ -9,11 +9,12 @@ import { isSkeinError, SkeinError } from '../../errors.ts';
 import type { NodeApi } from '../../runtime/api.ts';
 import { allRoots, expiredRoots } from '../../runtime/blobs/roots.ts';
 import { retentionMsOf } from '../../runtime/blobs/quota.ts';
-import { run } from '../../runtime/flow.ts';
 import type { NodeRuntime } from '../../runtime/node-runtime.ts';
 import { VERSION } from '../../version.ts';
-import type { NodeBlobs } from '../blobs/node-blobs.ts';
-import { encodeBackup, recordOf, type BackupRecord, type BackupSummary } from './format.ts';
+import { decodeTreeInSlices } from '../../protocol/blobs/tree-codec.ts';
+import { inSlices } from '../in-slices.ts';
+import { encodeBackup, recordOf, type BackupPart, type BackupSummary } from './format.ts';
+import { verifiedBlobs, type BlobSource, type ReadBlob } from './verified-blobs.ts';
 import { restoreImage, SnapshotImage } from '../../runtime/member/snapshot-image.ts';
 import { inTurns } from '../../runtime/turns.ts';
 
@@ -22,15 +23,9 @@ const PADDING_EVERY_MS = 5000;
 const CATCH_UP_MS = 30_000;
 const POLL_MS = 20;
 const CAPTURE_TIMEOUT_MS = 60_000;
-/** The number of blobs that the other nodes are asked about at once. */
-const BLOBS_PER_QUERY = 500;
-/** The number of blobs that are fetched from other nodes concurrently. */
-const BLOBS_PER_FETCH = 16;
 
-export interface BackupSource {
-  readonly runtime: NodeRuntime;
+export interface BackupSource extends BlobSource {
   readonly api: NodeApi;
-  readonly blobs: NodeBlobs;
 }
 
 export interface CapturedState {
@@ -80,7 +75,7 @@ async function* recordsOf(
   source: BackupSource,
   signal: AbortSignal,
   reduce: Reduce | undefined,
-): AsyncGenerator<BackupRecord> {
+): AsyncGenerator<BackupPart> {
   const { api, blobs, runtime } = source;
   const stale = !(await catchUp(source, signal));
   const whole = await captureState(runtime);
@@ -89,25 +84,39 @@ async function* recordsOf(
   for (const section of sections) yield recordOf('section', section);
 
   const damaged = new Set<Cid>();
-  const lists = [...refs.keys()].filter((cid) => refs.get(cid));
-  for await (const list of fetched(source, lists, damaged, signal))
-    for (const { cid } of await blobs.files(list, signal)) {
-      if (!expired.has(list)) expired.delete(cid);
-      else if (!refs.has(cid)) expired.add(cid);
-      if (!refs.has(cid)) refs.set(cid, false);
-    }
   const unsaved = new Map(segments.map(({ cid, runs: count }) => [cid, count]));
   let files = 0;
   let bytes = 0;
-  for await (const cid of fetched(source, [...refs.keys()], damaged, signal)) {
-    yield recordOf('cid', cid);
-    const { size, content } = await blobs.open(cid, signal);
-    yield { type: 'blob', size, content };
+  const noteSaved = (cid: Cid, size: number): void => {
     unsaved.delete(cid);
     damaged.delete(cid);
     expired.delete(cid);
     files += 1;
     bytes += size;
+  };
+  const saved = (group: readonly ReadBlob[]): BackupPart => {
+    for (const blob of group) noteSaved(blob.cid, blob.bytes.byteLength);
+    return group.flatMap((blob) => [recordOf('cid', blob.cid), recordOf('blob', blob.bytes)]);
+  };
+
+  const lists = [...refs.keys()].filter((cid) => refs.get(cid));
+  for await (const found of verifiedBlobs(source, lists, damaged, signal)) {
+    const group = Array.isArray(found)
+      ? found
+      : [{ cid: found, bytes: await blobs.bytes(found, signal) }];
+    for (const list of group) await addListedFiles({ refs, expired }, list);
+    yield saved(group);
+  }
+  const others = [...refs.keys()].filter((cid) => !refs.get(cid));
+  for await (const found of verifiedBlobs(source, others, damaged, signal)) {
+    if (Array.isArray(found)) {
+      yield saved(found);
+      continue;
+    }
+    yield recordOf('cid', found);
+    const { size, content } = await blobs.open(found, signal);
+    yield { type: 'blob', size, content };
+    noteSaved(found, size);
   }
   for (const cid of expired) damaged.delete(cid);
   const summary: BackupSummary = {
@@ -129,6 +138,18 @@ async function* recordsOf(
     stale,
   };
   yield recordOf('summary', JSON.stringify(summary));
+}
+
+/** Adds the files of a list. A file has expired only if all lists that have it have. */
+async function addListedFiles(
+  { refs, expired }: Pick<Contents, 'refs' | 'expired'>,
+  list: ReadBlob,
+): Promise<void> {
+  for (const { cid } of await inSlices((slice) => decodeTreeInSlices(list.bytes, slice))) {
+    if (!expired.has(list.cid)) expired.delete(cid);
+    else if (!refs.has(cid)) expired.add(cid);
+    if (!refs.has(cid)) refs.set(cid, false);
+  }
 }
 
 /**
@@ -220,58 +241,10 @@ function reduced(whole: CapturedState, reduce: Reduce): CapturedState {
 }
 
 /**
- * Yields each blob once it is verified, and skips those that no reachable node has intact.
- * @param damaged Receives the blobs of which a copy was damaged or could not be read.
- */
-async function* fetched(
-  { runtime, blobs }: BackupSource,
-  cids: readonly Cid[],
-  damaged: Set<Cid>,
-  signal: AbortSignal,
-): AsyncGenerator<Cid> {
-  const fetch = (cid: Cid): Promise<Cid[]> =>
-    blobs.fetch(cid, { signal }).then(
-      () => [cid],
-      (error: unknown) => {
-        if (isSkeinError(error, 'BLOB_DISK_FULL')) return [cid];
-        if (!isSkeinError(error, 'BLOB_NOT_FOUND')) throw error;
-        // A node has reported a copy, but could not deliver it.
-        damaged.add(cid);
-        return [];
-      },
-    );
-  const scrub = (cid: Cid): Promise<void> =>
-    new Promise((resolve) =>
-      runtime.blobs.scrub(cid, (fits) => {
-        if (!fits) damaged.add(cid);
-        resolve();
-      }),
-    );
-  for (const asked of batches(cids, BLOBS_PER_QUERY)) {
-    // Even a recently hashed file is checked, because the backup may become its only copy.
-    for (const batch of batches(asked, BLOBS_PER_FETCH)) {
-      signal.throwIfAborted();
-      await Promise.all(batch.filter((cid) => runtime.blobs.get(cid) !== undefined).map(scrub));
-    }
-    // Ask first, because a fetch searches for a long time before it gives up on an expired file.
-    const unseen = await new Promise<readonly Cid[]>((done) =>
-      run(runtime.blobs.inventories.unseen(blobs.missing(asked)), { done }),
-    );
-    const available = asked.filter((cid) => !unseen.includes(cid));
-    for (const batch of batches(available, BLOBS_PER_FETCH))
-      yield* (await Promise.all(batch.map(fetch))).flat();
-  }
-}
-
-function* batches<T>(items: readonly T[], size: number): Generator<readonly T[]> {
-  for (let at = 0; at < items.length; at += size) yield items.slice(at, at + size);
-}
-
-/**
  * Inserts padding while the next record is not ready, and turns an error into a record, because the
  * response's status has already been sent.
  */
-async function* padded(records: AsyncIterator<BackupRecord>): AsyncGenerator<BackupRecord> {
+async function* padded(records: AsyncIterator<BackupPart>): AsyncGenerator<BackupPart> {
   try {
     for (let pending = records.next(); ;) {
       const silence = Promise.withResolvers<undefined>();

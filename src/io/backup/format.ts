@@ -60,13 +60,21 @@ export interface BackupRecord {
   readonly content: AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 }
 
-export function recordOf(type: RecordType, content: Uint8Array | string): BackupRecord {
+/** A record whose content is in memory. */
+interface WholeRecord extends BackupRecord {
+  readonly content: readonly Uint8Array[];
+}
+
+/** A record, or several small ones that are written at once. */
+export type BackupPart = BackupRecord | WholeRecord[];
+
+export function recordOf(type: RecordType, content: Uint8Array | string): WholeRecord {
   const bytes = typeof content === 'string' ? Buffer.from(content) : content;
   return { type, size: bytes.byteLength, content: [bytes] };
 }
 
 export async function* encodeBackup(
-  records: AsyncIterable<BackupRecord> | Iterable<BackupRecord>,
+  parts: AsyncIterable<BackupPart> | Iterable<BackupPart>,
 ): AsyncGenerator<Uint8Array> {
   const hash = createHash('sha256');
   const hashed = (bytes: Uint8Array): Uint8Array => {
@@ -74,7 +82,13 @@ export async function* encodeBackup(
     return bytes;
   };
   yield hashed(SIGNATURE);
-  for await (const { type, size, content } of records) {
+  for await (const part of parts) {
+    if (Array.isArray(part)) {
+      const pieces = part.flatMap(({ type, size, content }) => [headOf(type, size), ...content]);
+      yield hashed(Buffer.concat(pieces));
+      continue;
+    }
+    const { type, size, content } = part;
     yield hashed(headOf(type, size));
     for await (const bytes of content) if (bytes.byteLength > 0) yield hashed(bytes);
   }

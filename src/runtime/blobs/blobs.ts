@@ -552,7 +552,7 @@ export class Blobs implements LocalBlobs {
     );
   }
 
-  /** Reads a local blob into memory and verifies its digests. Intended for file lists. */
+  /** Reads a local blob into memory and verifies its digests. Intended for file lists and small files. */
   readWhole(cid: Cid, done: (error: Error | undefined, bytes?: Uint8Array) => void): void {
     const blob = this.#here.get(cid);
     if (blob === undefined)

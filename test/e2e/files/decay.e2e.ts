@@ -9,8 +9,8 @@ import { WAIT_FOR_QUORUM } from '../support/cluster.ts';
 import { scenario } from '../support/scenario.ts';
 import type { TestNode } from '../support/test-node.ts';
 
-async function sample(word: string): Promise<{ text: string; cid: string }> {
-  const text = `${word}\n`.repeat(50_000);
+async function sample(word: string, lines = 50_000): Promise<{ text: string; cid: string }> {
+  const text = `${word}\n`.repeat(lines);
   return { text, cid: (await hashBytes(Buffer.from(text))).cid };
 }
 
@@ -26,16 +26,19 @@ scenario(
     const download = async (node: TestNode, cid: string): Promise<unknown> =>
       (await node.ask('GET', `/api/v1/blobs/${cid}/content`)).body;
     const [input, report] = [await sample('reading'), await sample('report')];
+    // A backup reads small blobs in another way than large ones.
+    const note = await sample('a small note', 1);
     const names = cluster.alive.map(({ name }) => name);
     const moduleOn = (node: string) => ({
       requires: { node },
       inputs: { DATA: '${{ params.data }}' },
-      run: `cmp "$DATA" ${pathOf('input')} && cp ${pathOf('report')} report`,
-      outputs: { report: 'report' },
+      run: `cmp "$DATA" ${pathOf('input')} && cp ${pathOf('report')} ${pathOf('note')} .`,
+      outputs: { report: 'report', note: 'note' },
     });
     const modules = Object.fromEntries(names.map((name) => [name, moduleOn(name)]));
     writeFileSync(pathOf('input'), input.text);
     writeFileSync(pathOf('report'), report.text);
+    writeFileSync(pathOf('note'), note.text);
     writeFileSync(
       pathOf('all.yaml'),
       JSON.stringify({ params: { data: { type: 'file' } }, modules }),
@@ -71,22 +74,24 @@ scenario(
 
     await step('a backup gets the intact copy of another node', async () => {
       const leader = await cluster.leader();
-      decay(copyOn(leader, report.cid));
+      for (const { cid } of [report, note]) decay(copyOn(leader, cid));
       const saved = await skein(leader, 'backup', pathOf('whole.backup'));
       assert.deepEqual([saved.code, saved.stderr], [0, '']);
-      assert.ok(readFileSync(pathOf('whole.backup')).includes(report.text));
+      for (const { text } of [report, note])
+        assert.ok(readFileSync(pathOf('whole.backup')).includes(text));
       const checked = await runCli(cluster, ['restore', '--check', pathOf('whole.backup')]);
       assert.match(checked.stdout, /is intact/);
     });
 
     await step('a backup and its check fail if every copy has decayed', async () => {
-      for (const node of cluster.alive) decay(copyOn(node, report.cid));
+      for (const node of cluster.alive)
+        for (const { cid } of [report, note]) decay(copyOn(node, cid));
       const file = pathOf('whole.backup');
       const saved = await skein(await cluster.leader(), 'backup', '--force', file);
       assert.ok(readFileSync(`${file}.~1~`).includes(report.text), 'the earlier backup is kept');
       const checked = await runCli(cluster, ['restore', '--check', file]);
       for (const { code, stderr } of [saved, checked]) {
-        assert.match(stderr, /damaged before the backup, and are lost: 1\./);
+        assert.match(stderr, /damaged before the backup, and are lost: 2\./);
         assert.equal(code, 1);
       }
     });
