@@ -1,7 +1,7 @@
 /**
- * Measures how long `dist/node.js` takes to start: two commands as whole processes beside
- * `node -e 0`, and a single node until it is ready. The compile cache is warm, except in the first
- * start.
+ * Measures how long `dist/node.js` takes to start: three commands as whole processes beside
+ * `node -e 0` and GNU parallel, and a single node until it is ready. The compile cache is warm, except
+ * in the first start.
  */
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -12,6 +12,7 @@ import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { script } from '../test/e2e/support/test-node.ts';
 import { spread } from './figures.ts';
+import { lackOf } from './work/testbed.ts';
 
 export const NETWORK = [
   '--no-mdns',
@@ -32,6 +33,9 @@ export interface StartupFigures {
   readonly bareMs: number;
   readonly statusMs: number;
   readonly runMs: number;
+  readonly execLocalMs: number;
+  /** It is undefined if GNU parallel is not installed. */
+  readonly parallelMs: number | undefined;
   readonly firstStartMs: number;
   readonly restartMs: number;
 }
@@ -52,16 +56,19 @@ export async function measureStartup(rounds: number, program = script): Promise<
     await untilReady(node);
     return performance.now() - startedAt;
   };
-  const time = (args: readonly string[]): number => {
+  const time = (args: readonly string[], file = process.execPath): number => {
     const startedAt = performance.now();
-    const { status, stderr } = spawnSync(process.execPath, args, options);
+    const { status, stderr } = spawnSync(file, args, options);
     if (status !== 0) throw new Error(`startup: ${args.join(' ')} failed: ${String(stderr)}`);
     return performance.now() - startedAt;
   };
+  const hasParallel = lackOf('parallel', options.env) === undefined;
   const round = () => ({
     bare: time(['-e', '0']),
     status: time([program, 'status']),
     run: time([program, 'run', 'one.yaml']),
+    execLocal: time([program, 'exec', '--local', '--', 'true']),
+    parallel: hasParallel ? time(['--will-cite', 'true', ':::', 'item'], 'parallel') : 0,
   });
   try {
     const firstStartMs = Math.round(await start());
@@ -74,6 +81,8 @@ export async function measureStartup(rounds: number, program = script): Promise<
       bareMs: spread(times.map(({ bare }) => bare)).p50,
       statusMs: spread(times.map(({ status }) => status)).p50,
       runMs: spread(times.map(({ run }) => run)).p50,
+      execLocalMs: spread(times.map(({ execLocal }) => execLocal)).p50,
+      parallelMs: hasParallel ? spread(times.map(({ parallel }) => parallel)).p50 : undefined,
       firstStartMs,
       restartMs: spread(restarts).p50,
     };
@@ -105,13 +114,16 @@ export async function stop(node: ChildProcess | undefined): Promise<void> {
 }
 
 export function describeStartup(figures: StartupFigures): string {
-  const { rounds, bareMs, statusMs, runMs, firstStartMs, restartMs } = figures;
+  const { rounds, bareMs, statusMs, runMs, execLocalMs, parallelMs, firstStartMs, restartMs } =
+    figures;
   const beside = (ms: number): string => `${Math.round(ms)} ms, ${(ms / bareMs).toFixed(1)} times`;
   return [
     `startup: medians of ${rounds} alternating rounds and ${RESTARTS} restarts`,
     `  node -e 0     ${Math.round(bareMs)} ms`,
     `  skein status  ${beside(statusMs)}`,
     `  skein run     ${beside(runMs)}`,
+    `  exec --local  ${beside(execLocalMs)}`,
+    `  GNU parallel  ${parallelMs === undefined ? 'is not installed' : beside(parallelMs)}`,
     `  first start   ${firstStartMs} ms until ready`,
     `  restart       ${restartMs} ms until ready`,
   ].join('\n');

@@ -4,6 +4,7 @@
  */
 import { rangeText, spread, type Spread } from './figures.ts';
 import { COST_ROWS, Round, TRANSPORTS_ROW, type CostRow, type Costs } from './work/cost-rows.ts';
+import { EVERYDAY_ROWS } from './work/everyday-rows.ts';
 import { lackOf, withTestbed, type Testbed, type TestbedOptions } from './work/testbed.ts';
 import { SUBMIT_ROW, TIMED_ROWS, type TimedRow } from './work/timed-rows.ts';
 import { describeTimings, timeRow, type TimedFigures, type TimingOptions } from './work/timing.ts';
@@ -11,10 +12,11 @@ import { describeTimings, timeRow, type TimedFigures, type TimingOptions } from 
 type Row = CostRow | TimedRow;
 
 /** Rows are numbered from 1. */
-const ROWS: readonly Row[] = [...COST_ROWS, SUBMIT_ROW, TRANSPORTS_ROW, ...TIMED_ROWS];
+const FIRST_ROWS: readonly Row[] = [...COST_ROWS, SUBMIT_ROW, TRANSPORTS_ROW];
+const ROWS: readonly Row[] = [...FIRST_ROWS, ...TIMED_ROWS, ...EVERYDAY_ROWS];
 const ALL_ROWS = ROWS.map((_, index) => index + 1);
 /** The numbers of the rows that run without `--full`. */
-export const MAIN_ROWS: readonly number[] = ALL_ROWS.slice(0, -TIMED_ROWS.length);
+export const MAIN_ROWS: readonly number[] = ALL_ROWS.slice(0, FIRST_ROWS.length);
 
 export interface WorkOptions extends TestbedOptions, TimingOptions {
   /** The numbers of the rows to run. @default all */

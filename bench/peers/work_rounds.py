@@ -1,9 +1,10 @@
-"""Times one round of a workload on Ray or on Skein's Python client, and prints its seconds.
+"""Times one round of a workload on Skein's Python client or a peer, and prints its seconds.
 
 Usage: work_rounds.py skein WORKERS (empty | grouped | nap)
+       work_rounds.py pool WORKERS empty
        work_rounds.py ray WORKERS (empty | nap | files COMMAND…)
 
-Standard input has one item per line. Both programs first start all their workers. They then make
+Standard input has one item per line. All programs first start all their workers. They then make
 all calls twice, and only the second pass is timed, from the first submission to the last result.
 """
 
@@ -15,6 +16,7 @@ import sys
 import tempfile
 import time
 from collections.abc import Callable
+from concurrent.futures import Executor, ProcessPoolExecutor
 from pathlib import Path
 from typing import Any
 
@@ -88,8 +90,8 @@ def time_ray(items: list[str], workers: int, workload: str, *command: str) -> fl
         ray.shutdown()
 
 
-def time_submits(items: list[str], workers: int, **options: bool) -> float:
-    with importlib.import_module("skein").SkeinExecutor(**options) as executor:
+def time_submits(items: list[str], workers: int, executor: Executor) -> float:
+    with executor:
 
         def call_all(values: list[str]) -> list[str]:
             futures = [executor.submit(empty, one) for one in values]
@@ -117,9 +119,12 @@ def main(program: str, workers: str, workload: str, *command: str) -> float:
     items = sys.stdin.read().splitlines()
     if program == "ray":
         return time_ray(items, int(workers), workload, *command)
-    if workload == "grouped":
-        return time_submits(items, int(workers), group_calls=True)
-    return {"empty": time_submits, "nap": time_foreach}[workload](items, int(workers))
+    if program == "pool":
+        return time_submits(items, int(workers), ProcessPoolExecutor(int(workers)))
+    if workload == "nap":
+        return time_foreach(items, int(workers))
+    executor = importlib.import_module("skein").SkeinExecutor(group_calls=workload == "grouped")
+    return time_submits(items, int(workers), executor)
 
 
 if __name__ == "__main__":

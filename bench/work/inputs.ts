@@ -9,6 +9,7 @@ import { gunzipSync } from 'node:zlib';
 /** The directory of the inputs, relative to the directory in which a contender runs. */
 export const INPUTS = 'in';
 
+const TINY_FILE_BYTES = 100;
 const SMALL_FILE_BYTES = 50_000;
 const SAMPLE_RATE = 44_100;
 /** The number of 16-bit samples in a file of 2 MB, for both channels together. */
@@ -38,6 +39,8 @@ export const GZIP: FileKind = {
       );
   },
 };
+
+export const TINY_GZIP: FileKind = { ...GZIP, content: () => randomBytes(TINY_FILE_BYTES) };
 
 export const FLAC: FileKind = {
   extension: 'wav',

@@ -36,6 +36,12 @@ test('the work benchmark reports each cost as soon as it is measured', { skip },
   for (const text of texts) assert.match(text, /^\d\. .*(\n +\d[\d.]* .*)+$/);
 });
 
+test('the work benchmark counts everyday commands beside their baselines', { skip }, async () => {
+  const { rows } = await measureWork({ rounds: 1, scale: 0.01, rows: [14, 15, 16, 17, 18] });
+  for (const row of rows)
+    assert.match(describeWorkRow(row), /^1\d\. .*(\n +(\d[\d.]*|skipped:) .*)+$/);
+});
+
 test('three machines are limited by their total CPU time or by the submitting machine', () => {
   const spreadOut = { workMs: 100, totalMs: 150, entryMs: 20 };
   assert.equal(bestSpeedUp(spreadOut), 2);
