@@ -14,7 +14,11 @@ import type { ModuleSketch } from '../support/cells.ts';
 function isHeld(
   sketch: ModuleSketch,
   change: (spec: RunSpec) => object = () => ({}),
-  { level, isNew = false }: { level?: number; isNew?: boolean } = {},
+  {
+    level,
+    isNew,
+    merge,
+  }: { level?: number; isNew?: boolean; merge?: (run: number) => object } = {},
 ): boolean {
   const cell = new BacklogCell(taskRun('mail', sketch));
   cell.start({ storeFrom: 100 });
@@ -24,6 +28,8 @@ function isHeld(
   const [run] = state.runs.values();
   Object.assign(run!, { spec: { ...run!.spec, ...change(run!.spec) } });
   if (isNew) Object.assign(run!, { submittedAt: state.now + 1 });
+  for (const other of merge ? state.lineage.divergedCells.values() : [])
+    Object.assign(other, { sharesNewWork: true, ...merge!(run!.number) });
   if (level !== undefined) state.level = level;
   return isHeldForOtherSide(state, run!.modules[0]!);
 }
@@ -47,6 +53,13 @@ test('holds times, files and earlier deliveries, but no push and no new delivery
   assert.ok(isHeld({}, ofKind('schedule', 'abc'), { isNew: true }));
   assert.ok(!isHeld({}, ofKind('webhook', 'abc')));
   assert.ok(!isHeld({}, ofKind('webhook'), { isNew: true }));
+});
+
+test('after an interrupted merge, holds a new delivery only if that merge may have brought it', () => {
+  const held = (merge: (run: number) => object) =>
+    isHeld({}, ofKind('webhook'), { isNew: true, merge });
+  const having = (...runs: number[]) => ({ imports: { runs: new Set(runs), triggers: new Set() } });
+  assert.deepEqual([held(() => ({})), held(having), held(() => having())], [true, true, false]);
 });
 
 test('holds a submitted run only if it has the options of a job', () => {

@@ -63,7 +63,7 @@ export interface DivergedCell {
   readonly imports?: Imports | undefined;
   /**
    * Set once a merge into this cell has begun, because the diverged cell may then have work that is
-   * newer than `since` too. A merge header omits it.
+   * newer than `since` too, as far as `imports` allows. A merge header omits it.
    */
   readonly sharesNewWork?: true;
 }

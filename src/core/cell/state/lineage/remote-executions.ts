@@ -36,7 +36,12 @@ export function yieldProblem(state: CellState, run: RunRecord): string {
 
 function mayHave({ hooks }: CellState, { after, imports }: DivergedCell, run: RunRecord): boolean {
   if (run.number <= after) return false;
-  if (imports === undefined || mutant(hooks, 'merge-holds-schedules')) return true;
+  return mayBeImported(imports, run) || mutant(hooks, 'merge-holds-schedules') === true;
+}
+
+/** Whether a merge may have brought a run or its trigger. Without a record, it may have. */
+export function mayBeImported(imports: DivergedCell['imports'], run: RunRecord): boolean {
+  if (imports === undefined) return true;
   return imports.runs.has(run.number) || imports.triggers.has(triggerIdOf(run));
 }
 

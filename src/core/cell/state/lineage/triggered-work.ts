@@ -10,7 +10,7 @@ import { supports } from '../../spec/level.ts';
 import type { RunSpec } from '../../spec/types.ts';
 import { specOf } from '../accessors.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../state.ts';
-import { hasExclusiveDivergedCell } from './remote-executions.ts';
+import { hasExclusiveDivergedCell, mayBeImported } from './remote-executions.ts';
 
 /** Whether a run is a job, or a trigger has started it other than to build a commit. */
 function isTriggeredWork({ trigger, occasion, debounce, unique, modules }: RunSpec): boolean {
@@ -58,10 +58,12 @@ export function isHeldForOtherSide(state: CellState, module: ModuleRecord): bool
  * Whether the other side cannot have a run, because what has caused it is newer than the takeover:
  * its trigger, its delivery, or its file in a directory that only one node watches.
  */
-function hasArrivedOnlyHere(state: CellState, { spec, submittedAt }: RunRecord): boolean {
+function hasArrivedOnlyHere(state: CellState, run: RunRecord): boolean {
+  const { spec, submittedAt } = run;
   const isNew = (at: number): boolean =>
     [...state.lineage.divergedCells.values()].every(
-      ({ exclusive, since, sharesNewWork }) => !exclusive || (at > since && !sharesNewWork),
+      ({ exclusive, since, sharesNewWork, imports }) =>
+        !exclusive || (at > since && !(sharesNewWork && mayBeImported(imports, run))),
     );
   if (spec.trigger === undefined) return false;
   const { name, kind } = spec.trigger;
