@@ -166,11 +166,18 @@ export class Repair implements Duty {
       case 'streamed':
         return this.#dropUnreferenced(event.run);
       case 'runRetired':
+        return this.#dropAllOf(event.run);
       case 'runDemoted':
-        for (const blob of this.#shortfall.ofRun(event.run)) this.#drop(blob);
-        return;
+        this.#dropAllOf(event.run);
+        // The record still needs its input, which only a full audit counts.
+        if (this.#init.state().backlog.get(event.run)?.extras?.inputFile === undefined) return;
+        return this.#leavingForGood.size > 0 ? this.#upset() : this.#auditLater();
       default:
     }
+  }
+
+  #dropAllOf(number: RunNumber): void {
+    for (const blob of this.#shortfall.ofRun(number)) this.#drop(blob);
   }
 
   /** Audits a module soon, because it may have new artifacts or logs. */
