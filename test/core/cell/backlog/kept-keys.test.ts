@@ -136,4 +136,8 @@ test('at the limit, the key that expires first goes, but an explicit one last', 
   add('a', 6, 'default');
   add('f', 50, 'default');
   assert.equal(left(), 'aef');
+  // The cancel of a stored job comes before its explicit key.
+  add('e', 30, 'explicit');
+  add('b', 60, 'default');
+  assert.equal(left(), 'abe');
 });

@@ -133,7 +133,9 @@ function combined(known: KeptKey, added: KeptKey): KeptKey {
   const later = known.until >= added.until ? known : added;
   if (known.cell !== added.cell || known.number !== added.number) return later;
   const cancel = known.cancel ?? added.cancel;
-  const keyClass = known.keyClass === 'explicit' ? known.keyClass : later.keyClass;
+  const keyClass = [known.keyClass, added.keyClass].includes('explicit')
+    ? 'explicit'
+    : later.keyClass;
   if (later.cancel === cancel && later.keyClass === keyClass) return later;
   return { ...later, addedAt: added.addedAt, keyClass, cancel };
 }
