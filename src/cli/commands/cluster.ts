@@ -43,7 +43,7 @@ const fenceTimeout = defineCommand({
   summary: 'Show or set how long a node that has lost contact keeps its exclusive modules',
   details: [
     'A node that cannot reach the cluster kills its modules that are `effectful` or have a `mutex` or `limit`, so that another node can run them. Lengthen this time if slow disks or swapping stall your nodes. In return, such modules of a failed node start elsewhere only after 1.25 times the timeout. A merge after a partition can wait as long, and a node that runs such a module takes over from a lost leader only after the timeout.',
-    'The setting applies to the whole cluster, and to modules that are already running. A longer one takes effect once no node is offline. A leader that is short of CPU raises the timeout to 2.5 times the default until the shortage is over.',
+    'The setting applies to the whole cluster, and to modules that are already running. A longer one takes effect once no node is offline. A leader that is short of CPU raises the timeout to 2.5 times the default until the shortage and any partition are over.',
   ],
   arguments: { duration: 'From the default of the profile, usually `4s`, to `5m`; or `default`' },
   reference: [
@@ -82,7 +82,7 @@ function describeFenceTimeout({
   const timeout = `The fence timeout is ${formatDuration(timeoutMs)}${timeoutMs === defaultMs ? ', the default' : ''}.`;
   if (activeMs === timeoutMs) return timeout;
   if (activeMs > timeoutMs)
-    return `${timeout} It is ${formatDuration(activeMs)} for now, because the leader is short of CPU.`;
+    return `${timeout} It is ${formatDuration(activeMs)} for now, because a leader has been short of CPU.`;
   if (waitsFor.length === 0) return `${timeout} It takes effect once all nodes have stored it.`;
   return [
     timeout,

@@ -18,7 +18,7 @@ const answer = z
     }),
     activeMs: count.meta({
       description:
-        'The timeout in effect. It is lower until all nodes have stored a longer one, and can be higher while the leader is short of CPU',
+        'The timeout in effect. It is lower until all nodes have stored a longer one, and can be higher after a leader has been short of CPU',
     }),
     defaultMs: count.meta({ description: "The timeout of this node's profile" }),
     waitsFor: z
