@@ -29,6 +29,7 @@ Options:
   --rows         Add stages over a table to every run, with independent rows
   --stored-jobs  Start jobs of deployed tasks, with small windows
   --slow-cpus    Include slow CPUs, and with --stored-jobs, large batches of jobs
+  --file-lists   Include long lists of submitted files
   --triggers     Run only triggers, with drains, hanging jobs and long outages
   --seed S       Use the seeds S, S+1, S+2, … (default: the current commit hash)
   --seeds N      Stop after N seeds
@@ -51,6 +52,7 @@ interface SweepArguments {
   readonly rows: boolean;
   readonly storedJobs: boolean;
   readonly slowCpus: boolean;
+  readonly fileLists: boolean;
   readonly triggers: boolean;
   readonly seed: string;
   readonly seedsMax: number;
@@ -81,6 +83,7 @@ function readArguments(argv: readonly string[]): SweepArguments | undefined {
       rows: { type: 'boolean' },
       'stored-jobs': { type: 'boolean' },
       'slow-cpus': { type: 'boolean' },
+      'file-lists': { type: 'boolean' },
       triggers: { type: 'boolean' },
       stop: { type: 'boolean' },
       help: { type: 'boolean' },
@@ -111,6 +114,7 @@ function readArguments(argv: readonly string[]): SweepArguments | undefined {
     rows: values.rows === true,
     storedJobs: values['stored-jobs'] === true,
     slowCpus: values['slow-cpus'] === true,
+    fileLists: values['file-lists'] === true,
     triggers: values.triggers === true,
     seed: values.seed ?? commit(),
     seedsMax: values.seeds === undefined ? Infinity : number('seeds', values.seeds, 1, 1e9, true),
@@ -163,8 +167,18 @@ class Sweep {
   }
 
   take(outcome: Outcome): void {
-    const { nodes, seconds, parting, httpWorkers, batches, rows, storedJobs, slowCpus, triggers } =
-      this.#args;
+    const {
+      nodes,
+      seconds,
+      parting,
+      httpWorkers,
+      batches,
+      rows,
+      storedJobs,
+      slowCpus,
+      fileLists,
+      triggers,
+    } = this.#args;
     const { violation } = outcome;
     this.totals.add(outcome);
     if (violation !== undefined) {
@@ -173,7 +187,7 @@ class Sweep {
         `seed ${outcome.options.seed}: ${violation.invariant} at ${(violation.time / 1000).toFixed(4)} s: ${violation.message.split('\n')[0]}`,
       );
       print(
-        `  npm run sim -- --seed ${outcome.options.seed} --nodes ${nodes} --minutes ${seconds / 60}${partingOption(parting)}${httpWorkers ? ' --http-workers' : ''}${batches ? ' --batches' : ''}${rows ? ' --rows' : ''}${storedJobs ? ' --stored-jobs' : ''}${slowCpus ? ' --slow-cpus' : ''}${triggers ? ' --triggers' : ''} --trace`,
+        `  npm run sim -- --seed ${outcome.options.seed} --nodes ${nodes} --minutes ${seconds / 60}${partingOption(parting)}${httpWorkers ? ' --http-workers' : ''}${batches ? ' --batches' : ''}${rows ? ' --rows' : ''}${storedJobs ? ' --stored-jobs' : ''}${slowCpus ? ' --slow-cpus' : ''}${fileLists ? ' --file-lists' : ''}${triggers ? ' --triggers' : ''} --trace`,
       );
     }
     if (performance.now() - this.#told < PROGRESS_EVERY_MS) return;
@@ -199,6 +213,7 @@ class Sweep {
       rows,
       storedJobs,
       slowCpus,
+      fileLists,
       triggers,
     } = this.#args;
     const worker = (): Promise<void> =>
@@ -214,6 +229,7 @@ class Sweep {
             rows,
             storedJobs,
             slowCpus,
+            fileLists,
             triggers,
           }),
         ]);
@@ -248,12 +264,24 @@ type EachSeed = Pick<
   | 'rows'
   | 'storedJobs'
   | 'slowCpus'
+  | 'fileLists'
   | 'triggers'
 >;
 
 function runSeed(
   seed: string,
-  { nodes, seconds, parting, httpWorkers, batches, rows, storedJobs, slowCpus, triggers }: EachSeed,
+  {
+    nodes,
+    seconds,
+    parting,
+    httpWorkers,
+    batches,
+    rows,
+    storedJobs,
+    slowCpus,
+    fileLists,
+    triggers,
+  }: EachSeed,
 ): Outcome {
   const { figures, violation } = simulate({
     seed,
@@ -264,6 +292,7 @@ function runSeed(
     rows,
     storedJobs,
     slowCpus,
+    fileLists,
     triggers,
     minutes: seconds / 60,
   });
