@@ -1,7 +1,7 @@
 /** Lets a view count the stored jobs by lane, with one run that stands for each group of them. */
 import type { CellState, RunRecord } from '../state/state.ts';
 import { viewOfJob } from './view.ts';
-import { byDueTime, type Lane, type StoredJob } from '../state/backlog/lane.ts';
+import { byDueTime, type DueTimes, type Lane, type StoredJob } from '../state/backlog/lane.ts';
 
 /** A run, and the number of unfinished runs and stored jobs that it stands for. */
 export interface Counted {
@@ -19,14 +19,11 @@ const views = new WeakMap<
   Pick<JobSample, 'run' | 'isDue'> & { readonly version: object }
 >();
 
-/**
- * Returns the earliest due job and the earliest delayed job of each lane.
- * @param wall The time by the wall clock, in ms since 1970.
- */
-export function jobSamples(state: CellState, wall: number): JobSample[] {
+/** Returns the earliest due job and the earliest delayed job of each lane. */
+export function jobSamples(state: CellState, times: DueTimes): JobSample[] {
   return [...state.backlog.lanes.values()].flatMap((lane) => {
     const { jobs } = lane;
-    const due = lane.countDue(wall);
+    const due = lane.countDue(times);
     const sample = (job: StoredJob, count: number, isDue: boolean): JobSample => ({
       run: cachedView(state, job, isDue),
       count,
@@ -35,7 +32,7 @@ export function jobSamples(state: CellState, wall: number): JobSample[] {
     });
     const samples = due === 0 ? [] : [sample(jobs.first!, due, true)];
     if (due === jobs.size) return samples;
-    const next = jobs.firstFrom(({ dueAt }) => dueAt <= wall)!;
+    const next = jobs.firstFrom((job) => lane.isDue(job, times))!;
     return [...samples, sample(next, jobs.size - due, false)];
   });
 }

@@ -152,8 +152,9 @@ interface NodesView {
  * several modules share are computed once.
  */
 export class Explainer {
+  /** The log time that the explanations are for. */
+  readonly now: number;
   readonly #state: CellState;
-  readonly #now: number;
   readonly #outlook: ReadonlyMap<SessionId, SessionStatus> | undefined;
   readonly #views = new Map<string, NodesView>();
   #competition: Competition | undefined;
@@ -173,8 +174,8 @@ export class Explainer {
     this.#keptSpec = keptSpec;
     this.#isRejectedBy = isRejectedBy;
     this.#state = state;
-    this.#now = Math.max(now ?? 0, state.now);
-    this.#stuck = new StuckSuspects(state, this.#now);
+    this.now = Math.max(now ?? 0, state.now);
+    this.#stuck = new StuckSuspects(state, this.now);
     this.#placements = placements;
     this.#outlook = outlook && new Map(outlook.map((one) => [one.session, one]));
   }
@@ -220,13 +221,13 @@ export class Explainer {
     if (phase === 'claimed') return [{ code: 'executing', text: this.#executing(module) }];
     if (phase === 'expanded') return [{ code: 'items', text: itemsText(module) }];
     if (specOf(module).wait !== undefined)
-      return waitReasons(this.#state, module, this.#now, this.#isRejectedBy);
+      return waitReasons(this.#state, module, this.now, this.#isRejectedBy);
     const kept =
       phase === 'waiting'
-        ? waitingReasons(this.#state, module, this.#now)
-        : admissionReasons(this.#state, module, this.#now, this.#isRejectedBy);
+        ? waitingReasons(this.#state, module, this.now)
+        : admissionReasons(this.#state, module, this.now, this.#isRejectedBy);
     const placement = isForWorkers(module)
-      ? this.#workers.of(module, this.#now)
+      ? this.#workers.of(module, this.now)
       : (pinnedReason(this.#state, module) ?? this.#view(module).placement);
     const files = [...fileReasons(this.#state, module), ...memoryReason(module)];
     const isHeld = kept.length > 0 || files.some(({ code }) => code === 'inputs');
@@ -281,7 +282,7 @@ export class Explainer {
     return executions.flatMap(({ fence, nodeId, startedAt }, second): NodeExplanation[] => {
       const text = this.#state.awaitingCopies.has(fence)
         ? 'finished the module; its artifacts are being replicated'
-        : `running ${second === 0 ? 'the module' : 'a second copy'} for ${formatSpan(this.#now - startedAt)}`;
+        : `running ${second === 0 ? 'the module' : 'a second copy'} for ${formatSpan(this.now - startedAt)}`;
       return nodeId === ''
         ? []
         : [{ node: nodeName(this.#state, nodeId), nodeId, verdict: 'executes', text }];
@@ -306,7 +307,7 @@ export class Explainer {
       if (slice.spent(module.phase === 'ready' ? GROUPED_STEPS : 1)) yield undefined;
       if (module.phase !== 'ready') continue;
       const key = [
-        groupKey(module, this.#now),
+        groupKey(module, this.now),
         mustRunAlone(this.#state, module),
         ...fileReasons(this.#state, module).map(({ text }) => text),
         ...memoryReason(module).map(({ text }) => text),
@@ -339,13 +340,13 @@ export class Explainer {
     const isAlone = mustRunAlone(this.#state, module);
     const key = `${priority} ${isAlone} ${requirement.key}`;
     return getOrCreate(this.#views, key, () => {
-      this.#competition ??= new Competition(this.#state, this.#now);
+      this.#competition ??= new Competition(this.#state, this.now);
       const stands = assessNodes(this.#state, requirement, this.#outlook, {
         priority,
         competition: this.#competition,
         isAlone,
       })
-        .concat(assessSleepers(this.#state, requirement, this.#now))
+        .concat(assessSleepers(this.#state, requirement, this.now))
         .filter(({ nodeId }) => allowsNode(requirement, nodeId));
       const offlineNames = (): string[] => offlineNodes(this.#state).map(({ name }) => name);
       const placement =
@@ -375,17 +376,17 @@ export class Explainer {
       return `finished on ${nodeName(this.#state, nodeId)}; waiting for its artifacts to be replicated to another node`;
     const does = fetching?.has(fence) === true ? fetchedText(specOf(module)) : 'running';
     const beside =
-      hedge === null ? '' : ` and, as a second copy, ${onNode(this.#state, hedge, this.#now)}`;
+      hedge === null ? '' : ` and, as a second copy, ${onNode(this.#state, hedge, this.now)}`;
     const devices = this.#state.sessions.get(session)?.capabilities.gpuDevices ?? [];
     const gpus = gpuHolders.flatMap((one) => (one.fence === fence && devices[one.device]) || []);
     const more = [
       gpus.length === 0 ? '' : `using ${gpuListText(gpus)}`,
-      overdueText(module, this.#now) || awaitedService(this.#progress?.(fence)?.awaitedService),
+      overdueText(module, this.now) || awaitedService(this.#progress?.(fence)?.awaitedService),
       ...memoryReason(module).map(({ text }) => text),
       ...suspectReason(this.#state, module).map(({ text }) => text),
       note,
     ].map((text) => (text === '' ? '' : `; ${text}`));
-    return `${does} ${onNode(this.#state, module, this.#now)}${beside}${which}${before}${silent}${more.join('')}`;
+    return `${does} ${onNode(this.#state, module, this.now)}${beside}${which}${before}${silent}${more.join('')}`;
   }
 
   #ended(module: ModuleRecord): string {
@@ -403,7 +404,7 @@ export class Explainer {
     return [
       how,
       phase === 'failed' ? failureText(module) : '',
-      this.isStopping(module) ? stoppingText(this.#state, module, spec, this.#now) : '',
+      this.isStopping(module) ? stoppingText(this.#state, module, spec, this.now) : '',
       isExcused ? 'this does not fail the run (`continue-on-error`)' : '',
       how === note ? '' : note,
       memory,

@@ -74,7 +74,7 @@ export function demandsOf(state: CellState, now: number): Demand[] {
       if (runProblem(state, run, ++counted) !== '') break;
     }
   }
-  for (const { run, lane, isDue } of jobSamples(state, now)) {
+  for (const { run, lane, isDue } of jobSamples(state, { now, wall: now })) {
     // The runs of a task with a limit, or of a token with one, already ask for all that it allows.
     const [task] = taskRunOf(lane.template).modules;
     if (!isDue || run.slotsMax > 0 || modulePolicy(task!).limits.length > 0) continue;

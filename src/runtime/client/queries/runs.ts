@@ -22,7 +22,7 @@ import { moduleExecutions, startTimesOf } from '../views/executions.ts';
 import { moduleExplanation, runExplanation } from '../views/explanations.ts';
 import { adviceField } from '../views/usage.ts';
 import { lazyRunResults } from '../views/results.ts';
-import { listWithJobs, newestWithJobs, type ListTime } from '../views/listed-jobs.ts';
+import { listWithJobs, newestWithJobs } from '../views/listed-jobs.ts';
 import { runTable } from '../views/run-table.ts';
 import { lazyRunView, listRuns, moduleView, runSummary } from '../views/views.ts';
 import { modulePositions, moduleQuery, runQuery } from './find.ts';
@@ -43,6 +43,7 @@ import {
   selectRuns,
   type SelectionRequest,
 } from '../views/run-selection.ts';
+import type { DueTimes } from '../../../core/cell/state/backlog/lane.ts';
 
 const RUNS_LISTED_MAX = 10_000;
 
@@ -194,7 +195,7 @@ function* keptSpec(
   );
 }
 
-function listTime(state: CellState, context: QueryTools['context']): ListTime {
+function listTime(state: CellState, context: QueryTools['context']): DueTimes {
   const { now = state.now, wall = now } = context();
   return { now, wall };
 }

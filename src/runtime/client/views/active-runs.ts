@@ -36,7 +36,7 @@ export function* activeRuns(
 ): Generator<undefined, ActiveRuns> {
   const explainer = new Explainer(state, known);
   const now = Math.max(known.now ?? 0, state.now);
-  const stored = wanted.length === 0 ? jobSamples(state, known.wall ?? now) : [];
+  const stored = wanted.length === 0 ? jobSamples(state, { now, wall: known.wall ?? now }) : [];
   const weights = new Map(stored.map(({ run, count }) => [run, count]));
   const named = wanted.flatMap((id) => findRunOrJob(state, id) ?? []);
   const runs =

@@ -1,7 +1,7 @@
 /** Adds the stored jobs to a list of runs. Only those on the page get a run, and the others are counted. */
 import { runOfJob, taskRunOf } from '../../../core/cell/backlog/job-run.ts';
 import { viewOfJob } from '../../../core/cell/job-views/view.ts';
-import type { Lane, StoredJob } from '../../../core/cell/state/backlog/lane.ts';
+import type { DueTimes, Lane, StoredJob } from '../../../core/cell/state/backlog/lane.ts';
 import type { RunPhase } from '../../../core/cell/spec/types.ts';
 import {
   findRun,
@@ -34,24 +34,18 @@ interface Matches {
   readonly found?: readonly StoredJob[];
 }
 
-/** The time by the log's clock and by the wall clock, in Unix milliseconds. */
-export interface ListTime {
-  readonly now: number;
-  readonly wall: number;
-}
-
 export function* listWithJobs(
   state: CellState,
   options: Options,
-  { now, wall }: ListTime,
+  times: DueTimes,
   slice: Slice,
 ): Generator<undefined, RunList | SkeinError> {
-  const reader = recordReader(state, now);
+  const reader = recordReader(state, times.now);
   if (state.backlog.size === 0) return listOfRuns(runsNewestFirst(state), reader, options);
   const matches = yield* matchesOf(state, reader, options, slice);
-  const wanted = wantedOf(matches, options, wall);
+  const wanted = wantedOf(matches, options, times);
   const shown = options.byName ? latestOfLanes(state, wanted) : pageOf(state, wanted, options);
-  const views = new Set(shown.map((job) => viewOfJob(state, job, isDue(job, wall))));
+  const views = new Set(shown.map((job) => viewOfJob(state, job, job.lane.isDue(job, times))));
   const all = [...state.runs.values(), ...views].sort((a, b) => b.number - a.number);
   const list = listOfRuns(all, reader, options, (run) => views.has(run));
   if (list instanceof SkeinError) return list;
@@ -64,7 +58,8 @@ export function* listWithJobs(
   for (const [lane, matching] of matches) {
     const listed = shownByLane.get(lane) ?? [];
     const hidden = matching.count - listed.length;
-    const ready = countDue(lane, matching, wall) - listed.filter((job) => isDue(job, wall)).length;
+    const ready =
+      countDue(lane, matching, times) - listed.filter((job) => job.lane.isDue(job, times)).length;
     phases[phaseOf(lane)] += hidden;
     if (ready > 0) states.ready = (states.ready ?? 0) + ready;
     if (hidden > ready) states.delayed = (states.delayed ?? 0) + hidden - ready;
@@ -84,41 +79,36 @@ export function* listWithJobs(
 export function* matchingJobs(
   state: CellState,
   options: Options,
-  { now, wall }: ListTime,
+  times: DueTimes,
   slice: Slice,
 ): Generator<undefined, StoredJob[]> {
-  const matches = yield* matchesOf(state, recordReader(state, now), options, slice);
-  const wanted = wantedOf(matches, options, wall);
+  const matches = yield* matchesOf(state, recordReader(state, times.now), options, slice);
+  const wanted = wantedOf(matches, options, times);
   return [...wanted].flatMap(([{ jobs }, { found }]) => found ?? [...jobs.from()]);
 }
 
-/** Agrees with `Lane.countDue`. */
-export function isDue({ lane, dueAt }: StoredJob, wall: number): boolean {
-  return !lane.template.isTimed || dueAt <= wall;
-}
-
-function countDue(lane: Lane, { found }: Matches, wall: number): number {
-  return found?.filter((job) => isDue(job, wall)).length ?? lane.countDue(wall);
+function countDue(lane: Lane, { found }: Matches, times: DueTimes): number {
+  return found?.filter((job) => job.lane.isDue(job, times)).length ?? lane.countDue(times);
 }
 
 /** Applies the filters by phase, status and state. */
 function wantedOf(
   matches: ReadonlyMap<Lane, Matches>,
   { phase, status, state }: Options,
-  wall: number,
+  times: DueTimes,
 ): Map<Lane, Matches> {
   const wanted = new Map<Lane, Matches>();
   if (state !== undefined && state !== 'ready' && state !== 'delayed') return wanted;
   for (const [lane, matching] of matches) {
     if (phase !== undefined && phase !== phaseOf(lane)) continue;
     if (status !== undefined && status !== statusOfRun(phaseOf(lane))) continue;
-    const due = countDue(lane, matching, wall);
+    const due = countDue(lane, matching, times);
     const count =
       state === undefined ? matching.count : state === 'ready' ? due : matching.count - due;
     if (count === matching.count) wanted.set(lane, matching);
     else if (count > 0) {
       const found = (matching.found ?? [...lane.jobs.from()])
-        .filter((job) => isDue(job, wall) === (state === 'ready'))
+        .filter((job) => job.lane.isDue(job, times) === (state === 'ready'))
         .sort((a, b) => a.number - b.number);
       wanted.set(lane, { count, found });
     }

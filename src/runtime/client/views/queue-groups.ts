@@ -35,7 +35,9 @@ export function* queueExplanation(
   const waiting = [...state.runs.values()].filter(
     (run) => !isRunFinal(run.phase) && countOf(run, 'ready') > 0,
   );
-  const stored = jobSamples(state, wall).filter(({ run }) => countOf(run, 'ready') > 0);
+  const stored = jobSamples(state, { now: explainer.now, wall }).filter(
+    ({ run }) => countOf(run, 'ready') > 0,
+  );
   const explained = waiting.slice(0, RUNS_EXPLAINED_MAX);
   const groups = new Map<string, Group>();
   for (const run of explained) {

@@ -51,7 +51,7 @@ import { firstRunsOf, jobSamples, type Counted } from '../../../core/cell/job-vi
  */
 export function queueView(state: CellState, now: number, wall = now): QueueView {
   const runs = [...state.runs.values()].filter((run) => !isRunFinal(run.phase));
-  const stored = jobSamples(state, wall);
+  const stored = jobSamples(state, { now, wall });
   const all: Counted[] = [...runs.map((run) => ({ run, count: 1 })), ...stored];
   // The modules of a delayed job wait for its time, and not for other modules.
   const { delayedJobs = [], others = [] } = Object.groupBy(all, ({ run }) =>

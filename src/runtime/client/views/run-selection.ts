@@ -23,10 +23,11 @@ import {
 } from '../../../core/text/run-states.ts';
 import { SkeinError } from '../../../errors.ts';
 import type { RunListOptions, RunSummary } from '../../api.ts';
-import { matchingJobs, type ListTime } from './listed-jobs.ts';
+import { matchingJobs } from './listed-jobs.ts';
 import { filterOf, recordReader } from './run-list.ts';
 import { stateOfRun } from './run-state.ts';
 import { statusOfRun } from './views.ts';
+import type { DueTimes } from '../../../core/cell/state/backlog/lane.ts';
 
 /** Deriving the ID of a run costs this many `Slice` steps. */
 const ID_STEPS = 10;
@@ -74,7 +75,7 @@ export function* selectionOfList(
   state: CellState,
   options: RunListOptions,
   was: RunState,
-  time: ListTime,
+  time: DueTimes,
   slice: Slice,
 ): Generator<undefined, { readonly selection: string; readonly count: number }> {
   const countedAt = state.now;

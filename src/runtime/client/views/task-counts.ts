@@ -56,7 +56,7 @@ export function queueCounts(state: CellState, now: number, wall = now): QueueCou
     pipelineNamed(run.spec.name)[isExecuting ? 'executing' : 'pending'] += 1;
   }
   let due = 0;
-  for (const { run, count, isDue } of jobSamples(state, wall)) {
+  for (const { run, count, isDue } of jobSamples(state, { now, wall })) {
     taskNamed(queueNameOf(run.spec), run.spec.name)[isDue ? 'ready' : 'delayed'] += count;
     pipelineNamed(run.spec.name).pending += count;
     if (isDue) due += count;

@@ -12,6 +12,7 @@ import type { JobSettings } from '../../../../src/records/automation/job-setting
 import { BacklogCell, taskRun } from '../support/backlog-cell.ts';
 import { failed } from '../support/cells.ts';
 import { isWhole, successor } from '../support/halves.ts';
+import { jobSamples } from '../../../../src/core/cell/job-views/samples.ts';
 
 const HOUR_MS = 3_600_000;
 const retry = { attempts: 3, backoffMs: 0, factor: 1, jitter: false, capMs: 0 };
@@ -199,4 +200,13 @@ test('an imported job keeps its ID when it is demoted', () => {
   postpone(cell, number);
   isWhole(cell);
   assert.equal(runOrJob(cell.restarted().state, number)!.runId, runId);
+});
+
+test('a postponed record is delayed by log time, whatever the wall clock says', () => {
+  const cell = new BacklogCell(taskRun('mail', { retry }));
+  const { run } = cell.start({});
+  postpone(cell, run);
+  const isDue = (now: number, wall: number) => jobSamples(cell.state, { now, wall })[0]!.isDue;
+  assert.equal(isDue(cell.now, cell.now + 2 * HOUR_MS), false);
+  assert.equal(isDue(cell.now + 2 * HOUR_MS, cell.now), true);
 });

@@ -109,6 +109,12 @@ export function jobBytes(job: Pick<StoredJob, 'occasion' | 'input' | 'extras'>):
   return bytes;
 }
 
+/** The present, in ms since 1970, in log time and by the wall clock. */
+export interface DueTimes {
+  readonly now: number;
+  readonly wall: number;
+}
+
 export class Lane {
   /** The number of the job that opened the lane. */
   readonly id: number;
@@ -133,10 +139,13 @@ export class Lane {
     this.source = source;
   }
 
-  /** Counts the jobs whose delay has ended by this time of the wall clock. */
-  countDue(wall: number): number {
-    if (!this.template.isTimed) return this.jobs.size;
-    return this.jobs.countBefore(({ dueAt }) => dueAt <= wall);
+  /** Whether a job's delay has ended. A postponed job waits by log time, as its run did. */
+  isDue({ dueAt }: StoredJob, { now, wall }: DueTimes): boolean {
+    return !this.template.isTimed || dueAt <= (this.template.isPostponed ? now : wall);
+  }
+
+  countDue(times: DueTimes): number {
+    return this.jobs.countBefore((job) => this.isDue(job, times));
   }
 
   /** Returns the jobs of a chain, earliest first. */
