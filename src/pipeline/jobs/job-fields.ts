@@ -1,4 +1,5 @@
 /** The options of a job, as a request carries them. Every bundle of tasks includes this file. */
+import { fitWidth } from '../../core/text/phrase.ts';
 import { optionError } from '../../errors.ts';
 import { DURATION_MS_MAX, NAME_LENGTH_MAX, PARALLEL_MAX } from '../../records/limits.ts';
 import { DURATION_FORM, parseDuration } from '../text/units.ts';
@@ -8,6 +9,8 @@ export const jobOptionNames = ['delay', 'debounce', 'unique', 'mutex', 'limit'] 
 const ISO_TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d)$/;
 /** Matches a computed number that is too precise for a duration, such as `0.30000000000000004`. */
 const LONG_FRACTION = /^\d+(?:\.\d{10,}(?:e-\d+)?|(?:\.\d+)?e-\d+)/;
+/** An error quotes this many characters of an invalid delay. */
+const DELAY_SHOWN_WIDTH = 40;
 
 export interface JobFields {
   /** A duration, or an ISO 8601 time with its offset. */
@@ -59,7 +62,11 @@ export function checkedDelay(delay: unknown, what = '`delay`'): string {
   }
   if (typeof delay === 'number')
     throw optionError('delay', `${what} needs a unit, as in '${delay}ms' or '${delay}s'`);
-  throw optionError('delay', `${what} must be a valid Date, or ${DURATION_FORM}`);
+  const found =
+    typeof delay === 'string'
+      ? `; found ${JSON.stringify(fitWidth(delay, DELAY_SHOWN_WIDTH))}`
+      : '';
+  throw optionError('delay', `${what} must be a valid Date, or ${DURATION_FORM}${found}`);
 }
 
 function isTime(text: string): boolean {

@@ -49,7 +49,7 @@ function pass(cell: TestCell, ms: number): void {
 test('refuses options that are ambiguous or cannot work', () => {
   const cases: [object, RegExp, RunSpec?][] = [
     [{ delay: 30 }, /needs a unit, as in '30ms' or '30s'/],
-    [{ delay: '30' }, /must be a valid Date, or/],
+    [{ delay: '30' }, /must be a valid Date, or .*; found "30"$/],
     [
       { delay: '2030-01-01T10:00' },
       /without an offset from UTC; add one, as in '2030-01-01T10:00Z'/,
