@@ -16,6 +16,8 @@ const FRAMES_BYTES_MAX = SUMMARY_BYTES_MAX / 2;
 const UNPRINTABLE = 'threw a value that cannot be converted to text';
 /** Stack frames in this directory are Skein's own: the executor's sources, or the flat `dist`. */
 const OWN_FOLDER = new URL(import.meta.url.endsWith('.ts') ? '..' : '.', import.meta.url).href;
+/** The runtime of tasks is part of the user's bundle, under this name. */
+const TASK_RUNTIME_FRAME = /[ (/\\]skein:tasks:\d+:\d+/;
 const NODE_FRAME = /[ (]node:/;
 const FRAME = /^\s+(at|->) /;
 
@@ -44,9 +46,13 @@ export function userStack(text: string, folder: string): string {
 
 /** Also drops the frames of Node.js through which Skein has called the function. */
 function withoutOwnFrames(trace: string): string {
-  if (!trace.includes(OWN_FOLDER)) return trace;
-  const lines = trace.split('\n').filter((line) => !line.includes(OWN_FOLDER));
+  if (!hasOwnFrame(trace)) return trace;
+  const lines = trace.split('\n').filter((line) => !hasOwnFrame(line));
   return lines.slice(0, lines.findLastIndex((line) => !NODE_FRAME.test(line)) + 1).join('\n');
+}
+
+function hasOwnFrame(text: string): boolean {
+  return text.includes(OWN_FOLDER) || TASK_RUNTIME_FRAME.test(text);
 }
 
 function withoutFolder(text: string, folder: string): string {
@@ -91,9 +97,7 @@ function isInPackage(frame: string): boolean {
 /** Returns the frames that belong neither to Node.js nor to Skein. */
 function framesOf(error: unknown): string[] {
   const lines = isError(error) && typeof error.stack === 'string' ? error.stack.split('\n') : [];
-  return lines.filter(
-    (line) => FRAME.test(line) && !NODE_FRAME.test(line) && !line.includes(OWN_FOLDER),
-  );
+  return lines.filter((line) => FRAME.test(line) && !NODE_FRAME.test(line) && !hasOwnFrame(line));
 }
 
 /** Shortens the longest lines until all fit, so that a long message does not displace its cause. */

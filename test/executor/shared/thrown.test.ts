@@ -25,7 +25,14 @@ test("omits Skein's own stack frames, in both source and bundled builds", async 
       href
     )) as typeof import('../../../src/executor/shared/thrown.ts');
     const error = new Error('no');
-    error.stack = `Error: no\n    at work (file:///home/a/work.ts:5:9)\n    at execute (${new URL('host.js', href).href}:144:28)\n    at ${href}:1:2\n    at node:internal/x:1:1`;
+    error.stack = [
+      'Error: no',
+      'work (file:///home/a/work.ts:5:9)',
+      'Rt (/app/skein:tasks:2:1326)',
+      `execute (${new URL('host.js', href).href}:144:28)`,
+      `${href}:1:2`,
+      'node:internal/x:1:1',
+    ].join('\n    at ');
     assert.equal(thrownMessage(error), 'Error: no\n    at work (file:///home/a/work.ts:5:9)');
   }
 });
