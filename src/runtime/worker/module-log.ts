@@ -4,6 +4,7 @@
  * throughput.
  */
 import { REUSE_REQUESTED } from '../../core/cell/images/pins.ts';
+import { POSTPONED_OUTPUT } from '../../core/cell/spec/task-modules.ts';
 import type { Outcome } from '../../core/cell/spec/types.ts';
 import { rowNames, valueNames } from '../../core/cell/state/names/value-names.ts';
 import type { Execution } from '../../ports/executor.ts';
@@ -30,7 +31,7 @@ const STOPS: ReadonlySet<string> = new Set([
 /** Logs often leave the cluster, so they do not show items such as URLs, which may hold credentials. */
 const SHORT_WORDS = /^[\w.+-]{1,16}(?:,? [\w.+-]{1,16}){0,3}$/;
 
-type Result = 'succeeded' | 'failed' | 'stopped';
+type Result = 'succeeded' | 'failed' | 'stopped' | 'postponed';
 type Counts = Record<'started' | Result, number>;
 type Logged = Pick<Execution, 'runId' | 'runName' | 'attempt' | 'item'> & {
   readonly spec: Pick<Execution['spec'], 'name' | 'rows'>;
@@ -69,12 +70,12 @@ export class ModuleLog {
       const result = resultOf(outcome);
       if (!isLogged && durationMs < LONG_MS) return this.#count(result);
       // The error's message is omitted, because it can quote the module's output.
-      const code = outcome.error?.code;
+      const code = result === 'postponed' ? undefined : outcome.error?.code;
       const { exitCode } = outcome;
       this.#context.note(
         'info',
         'module-ended',
-        `${subject()} ${result} after ${(durationMs / 1000).toFixed(1)} s`,
+        `${subject()} ${result === 'postponed' ? 'was postponed' : result} after ${(durationMs / 1000).toFixed(1)} s`,
         {
           runId,
           module,
@@ -99,7 +100,7 @@ export class ModuleLog {
 
   #count(what: keyof Counts): void {
     if (this.#counts === undefined) {
-      this.#counts = { started: 0, succeeded: 0, failed: 0, stopped: 0 };
+      this.#counts = { started: 0, succeeded: 0, failed: 0, stopped: 0, postponed: 0 };
       this.#context.after(SUMMARY_MS, () => this.#summarise());
     }
     this.#counts[what] += 1;
@@ -108,18 +109,19 @@ export class ModuleLog {
   #summarise(): void {
     const counts = this.#counts!;
     this.#counts = undefined;
-    const { started, succeeded, failed, stopped } = counts;
+    const { started, succeeded, failed, stopped, postponed } = counts;
     this.#context.note(
       'info',
       'modules-summarised',
-      `modules not logged individually in the last ${SUMMARY_MS / 1000} s: ${started} started, ${succeeded} succeeded, ${failed} failed, ${stopped} stopped`,
+      `modules not logged individually in the last ${SUMMARY_MS / 1000} s: ${started} started, ${succeeded} succeeded, ${failed} failed, ${stopped} stopped${postponed > 0 ? `, ${postponed} postponed` : ''}`,
       counts,
     );
   }
 }
 
-function resultOf({ ok, error }: Outcome): Result {
+function resultOf({ ok, error, values }: Outcome): Result {
   if (ok || error?.code === REUSE_REQUESTED) return 'succeeded';
+  if (POSTPONED_OUTPUT in values) return 'postponed';
   return STOPS.has(error?.code ?? '') ? 'stopped' : 'failed';
 }
 

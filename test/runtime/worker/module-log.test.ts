@@ -3,6 +3,7 @@ import test from 'node:test';
 import { MODULES_LOGGED_PER_SECOND_MAX } from '../../../src/runtime/limits.ts';
 import { ModuleLog } from '../../../src/runtime/worker/module-log.ts';
 import { ownFailure } from '../../../src/core/cell/rules/executions/outcome.ts';
+import { POSTPONED_OUTPUT } from '../../../src/core/cell/spec/task-modules.ts';
 import type { RunId } from '../../../src/core/lib/ids.ts';
 
 const execution = { runId: 'r' as RunId, runName: 'ci', attempt: 1, spec: { name: 'build' } };
@@ -32,6 +33,13 @@ test('a node logs the start and end of each module', () => {
     'module build of ci (attempt 2) failed after 1.5 s',
   ]);
   assert.equal(world.timers.length, 0);
+});
+
+test('a node does not log `RetryLater` as a failure', () => {
+  const { world, log } = fixture();
+  const thrown = ownFailure('MODULE_THREW', 'the task asked to run again in 2s');
+  log.started(execution)({ ...thrown, values: { [POSTPONED_OUTPUT]: 2000 } });
+  assert.equal(world.lines[1], 'module build of ci was postponed after 0.0 s');
 });
 
 test('a node logs only summaries of short modules once its logging rate limit is reached', () => {
