@@ -6,7 +6,7 @@ import { RATE_PATIENCE_MS, rateDelayMs } from '../../api/rate-limit.ts';
 import { targetOf, type Method } from '../../api/target.ts';
 import type { Input, OperationName, Operations } from '../../http/operations.ts';
 import type { ProblemJson } from '../../http/views/common.ts';
-import { webHint } from './web-hints.ts';
+import { forWeb, withHint } from './web-hints.ts';
 
 /** The paths below `/api/v1/` that have a method, such as `runs/{run}:cancel` for POST. */
 export type Path<M extends Method, N = OperationName> = N extends `${M} /api/v1/${infer P}`
@@ -37,10 +37,11 @@ export class ApiError extends Error {
   readonly problems: readonly unknown[];
 
   constructor({ status, code, detail, hint = '', problems = [] }: RefusalInit) {
-    super(detail);
+    const shown = forWeb({ code, message: detail, hint });
+    super(shown.message);
     this.status = status;
     this.code = code;
-    this.hint = webHint(code, hint);
+    this.hint = shown.hint;
     this.problems = problems;
   }
 }
@@ -62,8 +63,7 @@ export function apiErrorOf(
 
 /** Returns the message of a failed request, with the node's hint. */
 export function errorText(error: unknown): string {
-  if (error instanceof ApiError)
-    return error.hint === '' ? error.message : `${error.message.replace(/\.$/, '')}. ${error.hint}`;
+  if (error instanceof ApiError) return withHint(error);
   if (error instanceof TypeError) return 'The node did not respond. Try again.';
   return error instanceof Error ? error.message : String(error);
 }

@@ -21,7 +21,8 @@ const hints: Readonly<Partial<Record<Code, string>>> = {
   RUN_LIVE: 'Wait for the run, or cancel it.',
   RUN_SUCCEEDED: 'Rerun all repeats its modules, and their side effects.',
   RUN_REPAIRED: 'Rerun all repeats its work anyway.',
-  RUN_OUTDATED: '',
+  RUN_OUTDATED:
+    'Continue from its newest rerun, or during a partition wait until the nodes reconnect. To accept a repeat, open a module and choose Rerun from here.',
   RUN_SPEC_GONE: 'Open its pipeline in New run.',
   WAIT_NOT_FOUND: '',
   WAIT_NOT_OPEN: '',
@@ -34,6 +35,25 @@ const hints: Readonly<Partial<Record<Code, string>>> = {
   NO_QUORUM: 'The Nodes page shows which nodes are missing.',
 };
 
-export function webHint(code: Code | undefined, hint: string): string {
-  return code !== undefined && FOR_OTHER_CLIENTS.test(hint) ? (hints[code] ?? hint) : hint;
+/** With these codes, the message itself may end with advice, after a semicolon. */
+const ADVISE_IN_MESSAGE: ReadonlySet<string> = new Set(['RUN_OUTDATED', 'RUN_LIVE']);
+const COMMAND_ADVICE = /; [^`]*`skein .*/s;
+
+interface Refusal {
+  readonly code?: string | undefined;
+  readonly message: string;
+  readonly hint?: string;
+}
+
+export function forWeb({ code = '', message, hint = '' }: Refusal): {
+  message: string;
+  hint: string;
+} {
+  const cause = ADVISE_IN_MESSAGE.has(code) ? message.replace(COMMAND_ADVICE, '') : message;
+  const isReplaced = cause !== message || FOR_OTHER_CLIENTS.test(hint);
+  return { message: cause, hint: isReplaced ? (hints[code] ?? hint) : hint };
+}
+
+export function withHint({ message, hint }: { message: string; hint: string }): string {
+  return hint === '' ? message : `${message.replace(/\.$/, '')}. ${hint}`;
 }

@@ -10,6 +10,7 @@ import {
 } from '../../core/text/run-states.ts';
 import type { RunSummaryJson } from '../../http/views/runs.ts';
 import { get, type Fields } from '../api/api.ts';
+import { forWeb, withHint } from '../api/web-hints.ts';
 import { write } from '../api/writes.tsx';
 import { Button, Confirmation } from '../ui/button.tsx';
 import { statusOfState } from '../ui/components.tsx';
@@ -147,6 +148,9 @@ async function perform({ action, target }: Counted): Promise<void> {
   const others = skipped > 0 ? `, and left ${grouped(skipped)} that ${why}` : '';
   const summary = `${past} ${groupedCount(done, 'run')}${others}.`;
   if (refused > 0)
-    toast(`${summary} ${grouped(refused)} refused, such as: ${refusals[0]!.message}`, 'failed');
+    toast(
+      `${summary} ${grouped(refused)} refused, such as: ${withHint(forWeb(refusals[0]!))}`,
+      'failed',
+    );
   else toast(summary, skipped > 0 ? 'warning' : 'succeeded');
 }
