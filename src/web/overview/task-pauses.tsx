@@ -55,7 +55,7 @@ export function pausesOf(
       'schedule',
       trigger?.paused,
       `The schedule of ${name} is paused`,
-      'It creates no jobs. Jobs that you send are not held.',
+      `It creates no jobs.${task.paused ? '' : ' Jobs that you send are not held.'}`,
     ],
   ] as const;
   return kinds.flatMap(([kind, pause, title, holds]) => {

@@ -148,7 +148,8 @@ function PauseSwitch({
   const refusal = whyNot(isForJobs ? 'admin' : 'runner');
   const toggle = (): void => {
     const verb = isOn ? 'pause' : 'resume';
-    const note = isOn && task && !isForJobs ? '. Jobs that you send still run.' : '';
+    const note =
+      isOn && task?.paused === null && !isForJobs ? '. Jobs that you send still run.' : '';
     const sent = isForJobs
       ? write(`queue/tasks/{task}:${verb}`, { task: name })
       : write(`triggers/{trigger}:${verb}`, triggerParam(trigger));

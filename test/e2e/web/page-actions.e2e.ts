@@ -266,6 +266,11 @@ scenario('an operator acts on many jobs in the web UI', options, async (cluster,
       await page.getByRole('cell', { name: 'Ready', exact: true }).nth(2).waitFor();
       await button('Resume jobs').click();
       await awaitStates('mail', { ready: 0 });
+
+      await node.ask('POST', '/api/v1/queue/tasks/digest:pause', {});
+      await open('/');
+      await page.getByText('It creates no jobs. Paused').waitFor();
+      await node.ask('POST', '/api/v1/queue/tasks/digest:resume', {});
     },
   );
 
