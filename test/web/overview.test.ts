@@ -2,12 +2,19 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ActivityJson } from '../../src/http/views/cluster.ts';
 import type { QueueExplanationJson } from '../../src/http/views/queue.ts';
+import type { RunGroupJson } from '../../src/http/views/run-lists.ts';
 import type { RunSummaryJson } from '../../src/http/views/runs.ts';
 import { compileRun } from '../../src/pipeline/compile/compile.ts';
 import { loadPipeline } from '../../src/pipeline/load.ts';
 import { fanOut, matrix, sweep } from '../../src/web/overview/examples.ts';
 import { binsOf } from '../../src/web/overview/activity-bins.ts';
-import { causeOf, openFailures, paramsOf, queueReason } from '../../src/web/overview/run-facts.ts';
+import {
+  causeOf,
+  failuresSinceSuccess,
+  openFailures,
+  paramsOf,
+  queueReason,
+} from '../../src/web/overview/run-facts.ts';
 import { groupText, waitingText } from '../../src/web/overview/queue-text.ts';
 import { when } from '../../src/web/ui/format.ts';
 
@@ -35,6 +42,23 @@ test('the overview page flags a failed run until it is superseded, rerun or dism
     const found = openFailures(runs, ['dismissed']).map(({ runId }) => runId);
     assert.deepEqual(found, open, JSON.stringify(newer));
   }
+});
+
+test('an older failure counts only if its pipeline has not succeeded since', () => {
+  const failures = [
+    { name: 'fixed' },
+    { name: 'broken' },
+    { name: 'new' },
+    { name: 'exec', command: 'ls' },
+  ].map((run) => ({ ...run, submittedAt: at(5) }) as RunSummaryJson);
+  const groups = [
+    { name: 'fixed', runs: [{ submittedAt: at(6) }, { submittedAt: at(1) }] },
+    { name: 'broken', runs: [{ submittedAt: at(4) }] },
+  ] as RunGroupJson[];
+  const names = (groupsCount: number): string[] =>
+    failuresSinceSuccess(failures, { groups, groupsCount }).map(({ name }) => name);
+  assert.deepEqual(names(2), ['broken', 'new']);
+  assert.deepEqual(names(3), ['broken'], 'a group that was not loaded may have a success');
 });
 
 test('parameter values keep their commas and equals signs', () => {

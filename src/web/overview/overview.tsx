@@ -1,5 +1,6 @@
 /** The Overview page: problems and approvals first, then runs, schedules and nodes. */
 import { roughDuration, shortDuration } from '../../core/text/duration.ts';
+import type { RunListJson } from '../../http/views/run-lists.ts';
 import type { RunSummaryJson } from '../../http/views/runs.ts';
 import { now, runs, status } from '../api/cluster.ts';
 import { useQuery } from '../api/use-query.ts';
@@ -16,7 +17,13 @@ import { NeedsAttention } from './attention.tsx';
 import { DAY_MS, Figures } from './figures.tsx';
 import { InProgress } from './in-progress.tsx';
 import { NodeActivity } from './node-activity.tsx';
-import { causeOf, elapsedMs, mergedRuns, needsOfflineNode } from './run-facts.ts';
+import {
+  causeOf,
+  elapsedMs,
+  failuresSinceSuccess,
+  mergedRuns,
+  needsOfflineNode,
+} from './run-facts.ts';
 import { RunLink } from './run-link.tsx';
 import { useRunList } from './use-run-list.tsx';
 
@@ -50,6 +57,7 @@ export function Overview() {
   const succeeded = useFinished(isBuried, 'succeeded');
   const failed = useFinished(isBuried, 'failed');
   const cancelled = useFinished(isBuried, 'cancelled');
+  const olderFailures = useOlderFailures(day);
   if (newest === undefined)
     return (
       <Page>
@@ -66,7 +74,7 @@ export function Overview() {
   const problems = (
     <>
       <HealthBanner major blocked={blocked} />
-      <NeedsAttention runs={known} triggers={triggers ?? []} />
+      <NeedsAttention runs={mergedRuns(known, olderFailures)} triggers={triggers ?? []} />
     </>
   );
   if (newest.length === 0 && (triggers?.length ?? 0) === 0)
@@ -119,6 +127,20 @@ function useFinished(
 ): readonly RunSummaryJson[] | undefined {
   const filter = isNeeded ? { phase, limit: FINISHED_SHOWN } : undefined;
   return useRunList(filter, { pauseMs: POLL_MS }).list?.runs;
+}
+
+/** On a busy cluster, the loaded runs cover only minutes of the day in which a failure is shown. */
+function useOlderFailures(day: RunListJson | undefined): readonly RunSummaryJson[] {
+  const loaded = day?.runs.filter(({ phase }) => phase === 'failed').length ?? 0;
+  const isNeeded = (day?.phases.failed ?? 0) > loaded;
+  const options = { periodMs: DAY_MS, pauseMs: POLL_MS };
+  const limit = RUNS_LOADED;
+  const failures = useRunList(isNeeded ? { phase: 'failed', limit } : undefined, options).list;
+  const successes = useRunList(
+    isNeeded ? { phase: 'succeeded', group: 'name', limit } : undefined,
+    options,
+  ).list;
+  return failures && successes ? failuresSinceSuccess(failures.runs, successes) : [];
 }
 
 function isLive({ finishedAt }: RunSummaryJson): boolean {

@@ -1,6 +1,7 @@
 /** Derives from run summaries what the overview and the list of runs show. */
 import type { QueueExplanationJson, WaitingGroupJson } from '../../http/views/queue.ts';
 import { shortDuration } from '../../core/text/duration.ts';
+import type { RunListJson } from '../../http/views/run-lists.ts';
 import type { RunSummaryJson } from '../../http/views/runs.ts';
 import { runTitle } from '../../core/text/run-title.ts';
 import { userParamSummary } from '../../core/text/generated-runs.ts';
@@ -127,4 +128,21 @@ export function openFailures(
     ({ phase, runId, watched, repair }) =>
       phase === 'failed' && repair === undefined && !handled.has(runId) && watched !== true,
   );
+}
+
+/**
+ * Returns the failures after which no run of their pipeline has succeeded. It omits those of
+ * `skein exec`, because the groups do not tell its commands apart.
+ * @param successes The successful runs of the same period, grouped by name.
+ */
+export function failuresSinceSuccess(
+  failures: readonly RunSummaryJson[],
+  { groups = [], groupsCount = 0 }: Pick<RunListJson, 'groups' | 'groupsCount'>,
+): RunSummaryJson[] {
+  const newest = new Map(groups.map(({ name, runs }) => [name, runs[0]?.submittedAt]));
+  return failures.filter(({ name, command, submittedAt }) => {
+    if (command !== undefined) return false;
+    if (!newest.has(name)) return groups.length === groupsCount;
+    return Date.parse(newest.get(name) ?? '') < Date.parse(submittedAt ?? '');
+  });
 }

@@ -1,12 +1,14 @@
 /** The Parameters tab of a run: its parameter values, origin, packages and pipeline file. */
+import type { FilesRef } from '../../core/cell/spec/types.ts';
 import type { RunTableJson } from '../../http/views/runs.ts';
+import { apiUrl } from '../api/api.ts';
 import { useQuery } from '../api/use-query.ts';
 import { Button } from '../ui/button.tsx';
 import { InlineCodeText } from '../ui/components.tsx';
 import { Banner, Card, Empty } from '../ui/layout.tsx';
 import { shownParams } from './run-params.ts';
 
-type Row = readonly [name: string, value: unknown];
+type Row = readonly [name: string, value: unknown, downloadUrl?: string | undefined];
 
 export function Parameters({ table }: { table: RunTableJson }) {
   const { run } = table;
@@ -14,7 +16,7 @@ export function Parameters({ table }: { table: RunTableJson }) {
   // The pipeline's values keep the spelling of numbers such as 3.10.
   const values = Object.entries(shownParams(table)).map(([name, value]): Row => {
     const spelled = typeof value === 'number' ? pipeline?.params[name] : undefined;
-    return [name, spelled ?? value];
+    return [name, spelled ?? value, downloadUrlOf(table.params[name])];
   });
   const details: readonly Row[] = [
     ['Command', run.command],
@@ -79,14 +81,29 @@ export function Parameters({ table }: { table: RunTableJson }) {
   );
 }
 
+/** Returns undefined unless the value is one uploaded file, as the large input of a job is. */
+function downloadUrlOf(value: unknown): string | undefined {
+  const { kind, cid, name, share } = (value ?? {}) as Partial<FilesRef>;
+  if (kind !== 'file' || cid === undefined || share !== undefined) return undefined;
+  return apiUrl('blobs/{cid}/content', { cid, name: name || 'file' });
+}
+
 function Values({ rows }: { rows: readonly Row[] }) {
   return (
     <dl class="run-values">
-      {rows.map(([name, value]) => (
+      {rows.map(([name, value, downloadUrl]) => (
         <div key={name}>
           <dt>{name}</dt>
           <dd>
             <code dir="auto">{typeof value === 'string' ? value : JSON.stringify(value)}</code>
+            {downloadUrl !== undefined && (
+              <>
+                {' '}
+                <a class="link" href={downloadUrl} download aria-label={`Download ${name}`}>
+                  Download
+                </a>
+              </>
+            )}
           </dd>
         </div>
       ))}

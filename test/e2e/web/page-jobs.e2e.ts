@@ -1,9 +1,10 @@
 /** Counts, pauses, repairs and cancels jobs, on the command line and in the web UI. */
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TaskCountsJson } from '../../../src/http/views/queue.ts';
 import type { RunListJson } from '../../../src/http/views/run-lists.ts';
+import { connect } from '../../../src/tasks/index.ts';
 import { assertAccessible, assertFits, noBrowser, openPage } from '../support/browser.ts';
 import { runCli } from '../support/cli.ts';
 import { scenario } from '../support/scenario.ts';
@@ -125,10 +126,28 @@ scenario('an operator sees, pauses and repairs jobs', { size: 1 }, async (cluste
     assert.deepEqual(wrong, []);
   });
 
-  await step('the overview shows finished runs behind a backlog', async () => {
+  await step('a failed job shows its large input, and no stack frames of Skein', async () => {
+    rmSync(gate);
+    const input = 'x'.repeat(50_000);
+    const { id } = await connect({ dataDir: node.dataDir }).trigger('mail', input);
+    await awaitCounts('mail', '0 0 0 1');
+    const view = await cli(['runs', 'view', id]);
+    assert.match(view, /at fn \(jobs\.ts:/);
+    assert.doesNotMatch(view, /skein:tasks/);
+    const { page } = await openPage(node, `/runs/${id}?tab=parameters`);
+    const [download] = await Promise.all([
+      page.waitForEvent('download'),
+      page.getByRole('link', { name: 'Download input' }).click(),
+    ]);
+    assert.equal(readFileSync(await download.path(), 'utf8'), JSON.stringify(input));
+  });
+
+  await step('the overview shows finished runs and failures behind a backlog', async () => {
     await Promise.all(Array.from({ length: 310 }, () => start('remind', { delay: '1d' })));
     await awaitCounts('remind', '0 0 310 0');
     const { page } = await openPage(node, '/');
     await page.getByRole('list', { name: 'Recently finished' }).waitFor();
+    const problems = page.getByRole('list', { name: 'Needs attention' });
+    await problems.getByText('the database is down').waitFor();
   });
 });
