@@ -288,7 +288,9 @@ function hasOpenChain(window: Window, lane: Lane, now: WaitTimes): boolean {
 /** Returns a `dueAt` that no due job exceeds. */
 function latestDueAt({ lanes }: Window, { log, wall }: WaitTimes): number {
   const lead = lanes.some(({ template }) => template.isPostponed) ? PROMOTION_LEAD_MS : 0;
-  return Math.max(log + lead, wall + PROMOTION_LEAD_MS);
+  // A job without a delay is due even if a merge has put its time ahead of a log clock that stands.
+  const untimed = lanes.map(({ template, jobs }) => (template.isTimed ? 0 : jobs.last!.dueAt));
+  return Math.max(log + lead, wall + PROMOTION_LEAD_MS, ...untimed);
 }
 
 function isDue({ lane: { template }, dueAt }: StoredJob, { log, wall }: WaitTimes): boolean {

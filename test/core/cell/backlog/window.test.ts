@@ -65,6 +65,13 @@ test('a job with a delay of 0 is due after the clock is set back', () => {
   assert.deepEqual(cell.fillWindows(5), [run]);
 });
 
+test('a job with a limit and no delay is due although its time is ahead of the clocks', () => {
+  const cell = new BacklogCell();
+  const { run } = cell.start({ limits: [{ key: 'ada', max: 1 }] });
+  cell.now -= 3_600_000;
+  assert.deepEqual(cell.fillWindows(5), [run]);
+});
+
 test('jobs that no node can run do not hold up those of a version with other requirements', () => {
   const requires = { labels: ['misspelled'] };
   const cell = new BacklogCell(taskRun('mail', { requires }));
