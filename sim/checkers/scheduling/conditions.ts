@@ -6,7 +6,6 @@
  * @invariant S40 No module is skipped if its `if` is true, unless the run was cancelled twice, its
  *   deadline has passed, or a duplicate has settled its request. Reruns are not checked.
  */
-import { isPostponed } from '../../../src/core/cell/state/history/postponed.ts';
 import { CANCELLED, FAILURE, SKIPPED, SUCCESS } from '../../../src/core/cell/state/conditions.ts';
 import type {
   CellEvent,
@@ -130,7 +129,7 @@ export class ConditionChecker implements Checker {
       // because they have nothing to clean up.
       if (run === undefined || run.flow === null || run.rerunOf !== 0) return;
       // The delay of a demoted job has ended in its earlier run.
-      if (event.wasStored && isPostponed(run.modules[0]!)) return this.#inherit(cell, run);
+      if (event.wasStored && run.modules[0]!.past.length > 0) return this.#inherit(cell, run);
       this.#runs.set(`${cell} ${event.run}`, {
         spec: run.spec,
         phases: new Map(),
