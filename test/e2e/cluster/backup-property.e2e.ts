@@ -109,7 +109,9 @@ async function pathsOf(node: TestNode, route: string): Promise<string[]> {
 
 function comparable(key: string, value: unknown): unknown {
   if (LOCAL_FIELDS.has(key)) return undefined;
-  if (typeof value === 'string') return value.replaceAll(/paused for [^;]*/g, 'paused');
+  // A list's `selection` has the time of the request.
+  if (typeof value === 'string')
+    return value.replaceAll(/paused for [^;]*/g, 'paused').replace(/(?<=^\w{32})_\d{13}_/, '_');
   // A backup may or may not contain its own audit entry.
   const { entries } = (value ?? {}) as { entries?: Fields[] };
   return Array.isArray(entries)

@@ -91,7 +91,7 @@ scenario('summaries outlive their runs and are in backups', {}, async (cluster, 
   await step('any node lists and shows expired runs', async () => {
     const listed = await cli('n1', ['runs', 'history', '--branch', 'trunk', '--commit', commit]);
     assert.match(listed, /retained.*region=us\s[^]*expired.*hunter2[^]*failed.*expired.*check: /);
-    const found = await cli('n1', ['runs', 'history', '--find', 'REGION=m', '-o', 'name']);
+    const found = await cli('n1', ['runs', 'history', '--find', 'REGION=mars', '-o', 'name']);
     assert.equal(found, `${failed}\n`);
     const view = await cli('n1', ['runs', 'view', failed.split('-')[0]!], 2);
     assert.match(view, /branch trunk[^]*region: mars[^]*check +failed[^]*This run has expired/);
