@@ -25,8 +25,8 @@ const API = '/api/v1';
  */
 const SKIPPED =
   /^\/api\/v1\/(?:activity|blobs|caches|claims|cluster\/disk-usage|health|join|key|nodes|openapi|session|status|uploads)|\/(?:events|files|progress|hits|\{key\})$/;
-/** The fields that depend on the nodes, and the event number, which jumps in a new cell. */
-const LOCAL_FIELDS = new Set(['holders', 'nodes', 'platform', 'slots', 'sequence']);
+/** The fields that depend on the nodes or the time, and the event number, which jumps in a new cell. */
+const LOCAL_FIELDS = new Set(['holders', 'nodes', 'platform', 'slots', 'sequence', 'selection']);
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -109,9 +109,7 @@ async function pathsOf(node: TestNode, route: string): Promise<string[]> {
 
 function comparable(key: string, value: unknown): unknown {
   if (LOCAL_FIELDS.has(key)) return undefined;
-  // A list's `selection` has the time of the request.
-  if (typeof value === 'string')
-    return value.replaceAll(/paused for [^;]*/g, 'paused').replace(/(?<=^\w{32})_\d{13}_/, '_');
+  if (typeof value === 'string') return value.replaceAll(/paused for [^;]*/g, 'paused');
   // A backup may or may not contain its own audit entry.
   const { entries } = (value ?? {}) as { entries?: Fields[] };
   return Array.isArray(entries)
