@@ -95,7 +95,8 @@ test(
       for (let turn = 0; turn < 1000; turn++) {
         kept[turn % 160] = Array.from({ length: 128 }, () => new Array(1024).fill(0));
         await new Promise(setImmediate);
-        if (turn === 200) gc();
+        // The first collection shows that the heap is large, and the second sets its next limit.
+        if (turn === 180 || turn === 200) gc();
         most = Math.max(most, process.memoryUsage().heapUsed);
       }
       console.log(most / 2 ** 20);`;
