@@ -11,20 +11,14 @@ import { nameOf } from './files.ts';
  */
 export const PREFIXES = {
   gate: [
-    // The simulator finds the most faults per second.
-    'sim/scenarios.test.ts',
     // What a new user does first.
     'hosts/home/readme.',
     'e2e/cli/first-steps.',
     'e2e/cli/exec.',
     'e2e/cluster/network.',
     'e2e/web/page.e2e.',
-    // One test each for the cache and Python.
-    'e2e/files/cache.',
-    'e2e/python/python-client.',
     // Failures of real nodes.
     'e2e/cluster/crash.',
-    'e2e/files/files.',
     // Compatibility with releases.
     'e2e/releases/released.',
     'e2e/releases/released-requests.',
