@@ -173,7 +173,7 @@ function startAlone(starter: JobStarter, job: BatchedJob, order: JobOrder): Prom
     try {
       return accepted(await starter.alone(job), job);
     } catch (error) {
-      // A job that is refused for good is not sent again, so it need not stop the later ones.
+      // A job with a permanent refusal is not sent again, so it need not stop the later ones.
       if (mustWait({ error }) || problemOf(error).status === 503) throw error;
       return { error };
     }

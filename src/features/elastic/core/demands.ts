@@ -81,7 +81,7 @@ export function demandsOf(state: CellState, now: number): Demand[] {
     if (runProblem(state, run) !== '' || queueIsPaused(state)) continue;
     const isDueNow = ({ dueAt }: StoredJob): boolean => !lane.template.isTimed || dueAt <= now;
     let count = lane.free.countBefore(isDueNow);
-    // Of the jobs with one `mutex` or `limit`, only the first counts.
+    // Jobs that share a `mutex` or `limit` wait for each other, so only their first one counts.
     for (const head of lane.heads.from()) {
       if (!isDueNow(head) || left-- <= 0) break;
       if (takePermits(head.extras!.limits!)) count++;
