@@ -107,6 +107,7 @@ import { batchesApart } from '../scenarios/stored-jobs/batches-apart.ts';
 import { storedJobsFailover } from '../scenarios/stored-jobs/stored-jobs-failover.ts';
 import { postponedJobsApart } from '../scenarios/stored-jobs/postponed-jobs-apart.ts';
 import { storedJobsApart } from '../scenarios/stored-jobs/stored-jobs-apart.ts';
+import { storedJobsSourceRestored } from '../scenarios/stored-jobs/stored-jobs-source-restored.ts';
 import { taskPausedApart } from '../scenarios/scheduling/task-paused-apart.ts';
 import { repairedApart } from '../scenarios/merged-runs/requests/repaired-apart.ts';
 
@@ -161,6 +162,7 @@ export const cellDrills = {
   storedJobsFailover,
   batchesApart,
   storedJobsApart,
+  storedJobsSourceRestored,
   postponedJobsApart,
   taskPausedApart,
   repairedApart,

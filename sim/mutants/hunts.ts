@@ -120,6 +120,12 @@ export const hunts: readonly Hunt[] = [
   },
   { mutant: 'gone-job-kept', invariants: ['S261'], drill: 'storedJobsApart', seed: '1' },
   { mutant: 'gone-job-imported', invariants: ['S261'], drill: 'storedJobsApart', seed: '1' },
+  {
+    mutant: 'job-sent-before-terms',
+    invariants: ['S260'],
+    drill: 'storedJobsSourceRestored',
+    seed: '1',
+  },
   { mutant: 'task-pause-ignored', invariants: ['S29'], drill: 'taskPausedApart', seed: '1' },
   { mutant: 'repaired-run-rerun', invariants: ['S255'], drill: 'repairedApart', seed: '1' },
   {

@@ -121,6 +121,7 @@ import { postponedJobsApart } from './stored-jobs/postponed-jobs-apart.ts';
 import { postponedJobsFailover } from './stored-jobs/postponed-jobs-failover.ts';
 import { storedJobsApart } from './stored-jobs/stored-jobs-apart.ts';
 import { storedJobsMinority } from './stored-jobs/stored-jobs-minority.ts';
+import { storedJobsSourceRestored } from './stored-jobs/stored-jobs-source-restored.ts';
 import { storedJobsMidMerge } from './stored-jobs/stored-jobs-mid-merge.ts';
 import { storedJobsRestored } from './stored-jobs/stored-jobs-restored.ts';
 import { taskPausedApart } from './scheduling/task-paused-apart.ts';
@@ -392,6 +393,7 @@ export const scenarios: readonly Scenario[] = [
   cancelledJobsApart,
   storedJobsMinority,
   storedJobsMidMerge,
+  storedJobsSourceRestored,
   storedJobsRestored,
   postponedJobsFailover,
   postponedJobsApart,

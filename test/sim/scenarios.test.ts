@@ -84,6 +84,7 @@ const SLOW: ReadonlySet<string> = new Set([
   'stored-jobs-minority',
   'stored-jobs-mid-merge',
   'stored-jobs-restored',
+  'stored-jobs-source-restored',
   'postponed-jobs-failover',
   'postponed-jobs-apart',
   'task-paused-apart',

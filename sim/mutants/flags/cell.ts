@@ -703,6 +703,11 @@ export const cellMutants = [
     breaks: 'A merge target keeps the stored jobs that the source has seen and no longer has.',
   },
   {
+    name: 'job-sent-before-terms',
+    rule: 'stored jobs: merges',
+    breaks: 'A merge source sends its stored jobs without the terms in which it accepted them.',
+  },
+  {
     name: 'gone-job-imported',
     rule: 'stored jobs: merges',
     breaks: 'A merge target imports a job that it has seen and no longer has.',

@@ -8,6 +8,7 @@ import { type RunNumber, type CellId, type LogIndex, type NodeId } from '../lib/
 import { mutant } from '../lib/mutants.ts';
 import { skip } from './cell.ts';
 import { leapFences } from './merge/fences.ts';
+import { supports } from './spec/level.ts';
 import { NOW_MAX_MS } from './spec/limits.ts';
 import {
   advanceEvents,
@@ -87,6 +88,9 @@ export function succeed(state: CellState, succession: Succession): void {
   lineage.importedUpTo = 0;
   state.level = Math.max(state.level, succession.level);
   markEarlierFailures(state);
+  // The cell of a fork need not be a predecessor. A merge may have brought one of its branches.
+  if (succession.fork !== undefined && supports(state.level, 'provisionalTerms'))
+    state.backlog.seen.delete(succession.fork.cell);
   lineage.mergingInto = '';
   lineage.earlierLeader = succession.earlierLeader ?? '';
   leapFences(state);

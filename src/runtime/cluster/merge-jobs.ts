@@ -1,14 +1,16 @@
 /** Sends the stored jobs of a merge source. See src/core/cell/backlog/DESIGN.md. */
 import type { StoredJob } from '../../core/cell/state/backlog/lane.ts';
 import { jobChunk, keyChunks, remainingChunks } from '../../core/cell/merge/stored-jobs.ts';
-import { senderOf, type Sender } from '../../core/cell/merge/chunks.ts';
+import { provisionalTermsChunk, senderOf, type Sender } from '../../core/cell/merge/chunks.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import type { EncodedValue } from '../../core/lib/encoded-value.ts';
 import { type LogIndex, type RunNumber } from '../../core/lib/ids.ts';
 import { encodeSnapshotValue } from '../../protocol/snapshot-value-codec.ts';
 import { wait, type Flow } from '../flow.ts';
 import type { Replica } from '../member/replica.ts';
-import { lastNumberAt } from '../../core/cell/state/lineage/run-numbers.ts';
+import { supports } from '../../core/cell/spec/level.ts';
+import { mutant } from '../../core/lib/mutants.ts';
+import { lastNumber, lastNumberAt } from '../../core/cell/state/lineage/run-numbers.ts';
 
 /** The limits on the number and total size of jobs in transit. */
 const IN_FLIGHT_MAX = 128;
@@ -32,6 +34,8 @@ export class JobSender {
   #keysUpTo: LogIndex = 0;
   /** The target has the jobs that were demoted up to this entry. */
   #demotedUpTo: LogIndex = 0;
+  /** The target has the terms in which the jobs up to this number were accepted. */
+  #termsUpTo: RunNumber = 0;
 
   /** Records that the target has the same entries up to this index. */
   skipUpTo(state: CellState, index: LogIndex): void {
@@ -57,6 +61,22 @@ export class JobSender {
       (yield* this.#sendDemoted(replica, send)) &&
       (yield* this.#sendJobs(replica, send, progress))
     );
+  }
+
+  /**
+   * Makes sure that the target has the terms up to a job, and returns whether it does. No job may be
+   * sent before that, as a record or as a run. This cell could otherwise be restored from an image
+   * without anyone noticing, and would then claim to have seen and dropped the job.
+   */
+  *sendTermsUpTo(job: RunNumber, replica: Replica, send: SendChunk): Flow<boolean> {
+    const { state } = replica;
+    if (job <= this.#termsUpTo || !supports(state.level, 'provisionalTerms')) return true;
+    if (mutant(state.hooks, 'job-sent-before-terms')) return true;
+    const last = lastNumber(state);
+    const bytes = encodeSnapshotValue(provisionalTermsChunk(senderAt(replica), state));
+    const isAccepted = yield* wait<boolean>((done) => send(`terms/${last}`, bytes, done));
+    if (isAccepted) this.#termsUpTo = last;
+    return isAccepted;
   }
 
   /** Sends the kept keys, and the list of the remaining jobs. */
@@ -106,7 +126,9 @@ export class JobSender {
       const isSent = ({ number }: StoredJob): boolean => number <= this.#sentUpTo;
       progress(jobs.size - jobs.countBefore(isSent));
       const batch = batchOf(jobs.from(isSent));
-      if (!(yield* wait<boolean>((done) => sendBatch(replica, batch, send, done)))) return false;
+      if (!(yield* this.sendTermsUpTo(batch.at(-1)?.number ?? 0, replica, send))) return false;
+      const stored = batch.flatMap(({ number }) => replica.state.backlog.get(number) ?? []);
+      if (!(yield* wait<boolean>((done) => sendBatch(replica, stored, send, done)))) return false;
       this.#sentUpTo = batch.at(-1)?.number ?? last;
     }
     return true;

@@ -174,7 +174,7 @@ export class MergeSource {
     if (!(yield* this.#sendHeader(replica, target, sent, jobs))) return false;
     if (!(yield* this.#sendTables(replica, to, sent))) return false;
     if (!(yield* this.#sendJobs(replica, to, jobs))) return false;
-    if (!(yield* this.#sendRuns(replica, to, sent, 'finished'))) return false;
+    if (!(yield* this.#sendRuns(replica, to, sent, jobs, 'finished'))) return false;
     yield* this.#command(leader, this.#moveCommand(leader, to));
     // The target may have removed a kept run, or discarded it before it learned of the keep. From
     // now on no run can be kept here, and the tables arrive first.
@@ -186,7 +186,7 @@ export class MergeSource {
       const isSent =
         (yield* this.#sendTables(replica, to, sent)) &&
         (yield* this.#sendJobs(replica, to, jobs)) &&
-        (yield* this.#sendRuns(replica, to, sent, 'all'));
+        (yield* this.#sendRuns(replica, to, sent, jobs, 'all'));
       // More results arrived in the meantime, so send the changed runs again.
       if (isSent && lacksAny()) continue;
       const upTo = replica.appliedIndex;
@@ -265,12 +265,16 @@ export class MergeSource {
 
   /** Sends the stored jobs, and returns whether the merge target has all of them. */
   *#sendJobs(replica: Replica, to: CellId, jobs: JobSender): Flow<boolean> {
+    const send = this.#jobChannel(replica, to);
+    return yield* jobs.send(replica, send, (left) => this.#attempts.counted(left));
+  }
+
+  #jobChannel(replica: Replica, to: CellId): SendChunk {
     const leader = this.#leader;
-    const send: SendChunk = (key, bytes, done, more) => {
+    return (key, bytes, done, more) => {
       if (this.#hooks.leader() !== leader) done(false);
       else this.#sendChunk(replica.cell, to, key, 'the waiting jobs', bytes, done, more);
     };
-    return yield* jobs.send(replica, send, (left) => this.#attempts.counted(left));
   }
 
   /** Sends the terms up to the applied index, and returns whether the merge target has them. */
@@ -287,14 +291,18 @@ export class MergeSource {
     replica: Replica,
     to: CellId,
     sent: Map<RunNumber, LogIndex>,
+    jobs: JobSender,
     which: 'finished' | 'all',
   ): Flow<boolean> {
+    const waiting = [...replica.state.runs.values()].filter(
+      (one) => sent.get(one.number) !== one.revision && (which === 'all' || isRunFinal(one.phase)),
+    );
+    const lastJob = waiting.reduce(
+      (last, one) => Math.max(last, one.wasStored ? one.number : 0),
+      0,
+    );
+    if (!(yield* jobs.sendTermsUpTo(lastJob, replica, this.#jobChannel(replica, to)))) return false;
     return yield* wait<boolean>((done) => {
-      const { state } = replica;
-      const waiting = [...state.runs.values()].filter(
-        (one) =>
-          sent.get(one.number) !== one.revision && (which === 'all' || isRunFinal(one.phase)),
-      );
       let inFlight = 0;
       let bytesInFlight = 0;
       let failed = false;

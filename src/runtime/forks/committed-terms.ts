@@ -1,5 +1,6 @@
 /** Reads the terms of a member's committed entries, and compares them with a leader's snapshot. */
 import { findFork } from '../../core/cell/merge/fork.ts';
+import { knownTerms } from '../../core/cell/state/lineage/lineage.ts';
 import { replaceTerms, type TermHistory } from '../../core/cell/state/lineage/term-history.ts';
 import type { CellState } from '../../core/cell/state/state.ts';
 import type { NodeId } from '../../core/lib/ids.ts';
@@ -14,7 +15,7 @@ import type { Replica } from '../member/replica.ts';
  * applied its log yet, and a stored state may lack its early terms.
  */
 export function committedTerms({ cell, state, raft }: Replica): TermHistory {
-  const history = state.lineage.terms.map((terms) => ({ ...terms }));
+  const history = knownTerms(state);
   const own = history.find((terms) => terms.cell === cell);
   const firstInLog = raft.snapshot.index + 1;
   const from = own !== undefined && own.starts[0]!.index <= firstInLog ? own.upTo + 1 : firstInLog;

@@ -46,7 +46,8 @@ function replicaOf(snapshotIndex: number, keptIndex: number, terms: TermHistory)
     config: wholeLog.configAt(snapshotIndex),
   };
   const raft = Object.assign(new RaftLog(snapshot, entries.slice(snapshotIndex)), { keptIndex });
-  return { cell: cellName, state: { lineage: { terms } }, raft } as unknown as Replica;
+  const state = { cellId: cellName, lineage: { terms, provisionalTerms: [] } };
+  return { cell: cellName, state, raft } as unknown as Replica;
 }
 
 /** Yields every possible order of the three indexes. A snapshot at index 0 stands for none. */

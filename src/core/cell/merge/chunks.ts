@@ -5,7 +5,12 @@ import { readPause } from '../snapshot/restore.ts';
 import { ITEMS_PER_ENTRY_MAX, REQUEST_KEYS_MAX } from '../spec/limits.ts';
 import { encodeAuditLog } from '../state/audit.ts';
 import type { DivergedCell, Origin } from '../state/lineage/lineage-state.ts';
-import { encodeDivergedCell, eventPosition, readDivergedCell } from '../state/lineage/lineage.ts';
+import {
+  encodeDivergedCell,
+  eventPosition,
+  knownTerms,
+  readDivergedCell,
+} from '../state/lineage/lineage.ts';
 import { encodeTermHistory } from '../state/lineage/term-history.ts';
 import type { ForeignRequest } from '../state/requests/requests.ts';
 import type { CellState, Pause } from '../state/state.ts';
@@ -118,6 +123,14 @@ export function tablesChunk(
     encodeWrites(writes),
     ...withRates(encodeAuditLog(audit), rates),
   ];
+}
+
+/**
+ * Encodes the terms under which the source has got its stored jobs. A target that has a job then
+ * notices if the job's cell forgets it, even if the merge is interrupted.
+ */
+export function provisionalTermsChunk(sender: Sender, state: CellState): EncodedValue {
+  return ['provisional', senderPlain(sender), encodeTermHistory(knownTerms(state))];
 }
 
 /**

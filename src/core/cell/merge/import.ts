@@ -15,6 +15,7 @@ import {
 import { mergeTables } from '../rules/table-rows.ts';
 import { readForeignRun } from '../snapshot/restore.ts';
 import type { CommandOf } from '../spec/commands.ts';
+import { supports } from '../spec/level.ts';
 import { runIdOf } from '../spec/run-id.ts';
 import { ok, refuse, type Applied } from '../spec/reply.ts';
 import type { CellEvent, Reply } from '../spec/types.ts';
@@ -138,6 +139,8 @@ function unpack(
   const sender = readSender(new EncodedReader(reader.list(), 'sender'));
   if (what === 'cell') return takeHeader(state, command, sender, readMergeHeader(reader), events);
   if (what === 'terms') return takeTerms(state, reader, events);
+  if (what === 'provisional' && supports(state.level, 'provisionalTerms'))
+    return takeProvisionalTerms(state, reader);
   if (what === 'job') return takeJob(state, command.cell, sender, reader, events);
   if (what === 'keys') return takeKeys(state, sender, reader);
   if (what === 'remaining') return takeRemaining(state, reader, events);
@@ -148,6 +151,11 @@ function unpack(
     state.established = true;
     if (sender.position >= eventPosition(state)) advanceEvents(state, sender.position);
   } else throw damaged(`unknown merge chunk type ${what}`);
+  return ok;
+}
+
+function takeProvisionalTerms({ lineage, cellId }: CellState, reader: EncodedReader): Reply {
+  mergeTermHistory(lineage.provisionalTerms, readTermHistory(reader.list()), cellId);
   return ok;
 }
 

@@ -55,6 +55,8 @@ export const featureLevels = {
   jobBatches: 11,
   /** The stored specs of finished runs are evicted many at a time. */
   specsEvictedTogether: 11,
+  /** A merge source sends its terms before its stored jobs, and a fork voids what was seen of its cell. */
+  provisionalTerms: 11,
 } satisfies Record<string, number>;
 
 type Feature = keyof typeof featureLevels;

@@ -140,6 +140,7 @@ export type CellMutant =
   | 'promoted-job-lost'
   | 'stored-job-not-merged'
   | 'gone-job-kept'
+  | 'job-sent-before-terms'
   | 'postponement-not-merged'
   | 'gone-job-imported'
   | 'parallel-ignored'

@@ -122,6 +122,11 @@ export interface Lineage {
    */
   earlierLeader: NodeId | '';
   readonly terms: TermHistory;
+  /**
+   * The terms that merge sources have sent before their stored jobs. They reveal a fork like `terms`,
+   * but do not certify that the merge has finished.
+   */
+  readonly provisionalTerms: TermHistory;
   /** For a closed cell, the last entry that the merge target has imported; else 0. */
   importedUpTo: LogIndex;
 }
@@ -139,6 +144,7 @@ export function emptyLineage(): Lineage {
     mergingInto: '',
     earlierLeader: '',
     terms: [],
+    provisionalTerms: [],
     importedUpTo: 0,
   };
 }

@@ -11,7 +11,14 @@ import { runIdOf } from '../../spec/run-id.ts';
 import type { Config, Entry } from '../../../raft/types.ts';
 import type { CellState } from '../state.ts';
 import type { Origin, DivergedCell, FormerCell, Imports } from './lineage-state.ts';
-import { encodeTermHistory, forgetAfter, readTermHistory, recordEntry } from './term-history.ts';
+import {
+  encodeTermHistory,
+  forgetAfter,
+  mergeTermHistory,
+  type TermHistory,
+  readTermHistory,
+  recordEntry,
+} from './term-history.ts';
 import { lastNumberIn } from './run-numbers.ts';
 import { TrailingFields } from '../../../../records/trailing-fields.ts';
 
@@ -142,7 +149,7 @@ export function disownEntries(
   successor: CellId,
   { cell, common }: { readonly cell: CellId; readonly common: LogIndex },
 ): void {
-  const { former, terms } = state.lineage;
+  const { former, terms, provisionalTerms } = state.lineage;
   const commonRun = lastNumberIn(state, cell, common);
   for (const number of knownNumbers(state, 0)) {
     const homes = originsOf(state, number);
@@ -159,6 +166,7 @@ export function disownEntries(
         isContradicted: true,
       };
   forgetAfter(terms, cell, common);
+  forgetAfter(provisionalTerms, cell, common);
 }
 
 /**
@@ -181,6 +189,13 @@ function knownNumbers(
  */
 export function recordTerm(state: CellState, entry: Entry, config: Config): void {
   if (state.cellId !== '') recordEntry(state.lineage.terms, state.cellId, entry, config);
+}
+
+/** Returns a copy of all the terms that this cell can compare, including the provisional ones. */
+export function knownTerms({ cellId, lineage }: CellState): TermHistory {
+  const history = [...lineage.terms];
+  mergeTermHistory(history, lineage.provisionalTerms, cellId);
+  return history.map((terms) => ({ ...terms }));
 }
 
 /**
@@ -252,11 +267,13 @@ export function encodeLineage({ lineage }: CellState): EncodedValue[] {
     terms,
     importedUpTo,
     shifts,
+    provisionalTerms,
   } = lineage;
   const isPlain =
     generation === 0 &&
     fenceShift + eventShift === 0 &&
     former.length + homes.size + rivals.size + terms.length + shifts.length === 0 &&
+    provisionalTerms.length === 0 &&
     movingTo === '';
   if (isPlain) return [];
   return [
@@ -279,6 +296,7 @@ export function encodeLineage({ lineage }: CellState): EncodedValue[] {
           shifts.length > 0,
           shifts.map(({ index, shift }) => [index, shift]),
         )
+        .row(provisionalTerms.length > 0, encodeTermHistory(provisionalTerms))
         .cut(),
     ],
   ];
@@ -330,6 +348,7 @@ export function readLineage(state: CellState, plain: readonly EncodedValue[]): v
   if (reader.remaining > 0) lineage.importedUpTo = reader.count();
   for (const item of readers(reader.remaining > 0 ? reader.list() : [], 'shift of run numbers'))
     lineage.shifts.push({ index: item.count(), shift: item.count() });
+  if (reader.remaining > 0) lineage.provisionalTerms.push(...readTermHistory(reader.list()));
   reader.end();
   if (lineage.former.some(({ last }, at) => last <= (lineage.former[at - 1]?.last ?? 0)))
     throw damaged('the predecessor cells are out of order');
