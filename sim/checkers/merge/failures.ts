@@ -11,7 +11,7 @@ import { producersOf } from '../../../src/core/cell/state/foreach.ts';
 import { countOf, type ModuleRecord, type RunRecord } from '../../../src/core/cell/state/state.ts';
 import { ancestorsOf } from '../../../src/core/cell/waits/status.ts';
 import type { CellId, Fence } from '../../../src/core/lib/ids.ts';
-import type { Ledger } from '../../ledger.ts';
+import type { ExecutionRecord, Ledger } from '../../ledger.ts';
 import type { Applied, Checker, Report } from '../checker.ts';
 import { continues } from '../observed.ts';
 import type { Knowledge } from './knowledge.ts';
@@ -94,7 +94,7 @@ export class FailureChecker implements Checker {
       const fence = progress.work.get(work);
       if (fence === undefined || fence === failed) return false;
       // A side may still list a claim whose execution has already failed or been killed.
-      return this.#ledger.under(runId, fence).some(({ end, ok }) => ok || end === 'running');
+      return this.#ledger.under(runId, fence).some(mayGiveResult);
     };
     if ([...failure.work].every(isOverruled))
       this.#report(
@@ -102,6 +102,11 @@ export class FailureChecker implements Checker {
         `a merge failed ${[...failure.work.keys()].join(' and ')} of run ${runId}, which one side was still running or had completed`,
       );
   }
+}
+
+/** A command that has succeeded gives no result if its node has no space for the outputs. */
+function mayGiveResult({ end, ok, code }: ExecutionRecord): boolean {
+  return end === 'running' || (ok && code !== 'NODE_EXHAUSTED');
 }
 
 /** Names a module together with the results that it is computed from. */

@@ -9,7 +9,7 @@ import { FailureChecker } from '../../../sim/checkers/merge/failures.ts';
 import { Knowledge } from '../../../sim/checkers/merge/knowledge.ts';
 import { RemovalChecker } from '../../../sim/checkers/merge/removals.ts';
 import { PartitionChecker } from '../../../sim/checkers/partitions.ts';
-import { Ledger } from '../../../sim/ledger.ts';
+import { Ledger, type ExecutionRecord } from '../../../sim/ledger.ts';
 import { LEVEL } from '../../../src/core/cell/spec/level.ts';
 import type { Command, Outcome, Reply } from '../../../src/core/cell/spec/types.ts';
 import { succeed } from '../../../src/core/cell/successor.ts';
@@ -59,7 +59,7 @@ class Side extends TestCell {
   }
 
   /** Starts the module, and ends it if there is an outcome. */
-  execute(outcome?: Outcome): void {
+  execute(outcome?: Outcome): ExecutionRecord {
     const fence = this.claim(this.run, 0, this.open(this.node.name));
     const { runId, spec } = this.state.runs.get(this.run)!;
     const { effectful, name } = spec.modules[0]!;
@@ -75,9 +75,10 @@ class Side extends TestCell {
       limits: [],
       startedAt: 0,
     });
-    if (outcome === undefined) return;
+    if (outcome === undefined) return record;
     this.#ledger.close(record, 'finished', outcome.ok, 1);
     this.result(this.run, 0, fence, outcome);
+    return record;
   }
 
   lead(): void {
@@ -196,6 +197,17 @@ test('S104: reports a merge that fails a module while the other cell is still ru
     laptop.execute(failed());
     server.mergeInto(laptop);
     if (outcome === undefined) reports.only('S104');
+    else reports.none();
+  }
+});
+
+test('S104: an unreported success overrules a failure, unless its outputs could not be stored', () => {
+  for (const code of ['', 'NODE_EXHAUSTED']) {
+    const { server, laptop, reports } = partition();
+    Object.assign(server.execute(), { end: 'finished', ok: true, code });
+    laptop.execute(failed());
+    server.mergeInto(laptop);
+    if (code === '') reports.only('S104');
     else reports.none();
   }
 });
