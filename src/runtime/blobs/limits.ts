@@ -309,25 +309,14 @@ export const HAND_OVER_NOW_MS = 5000;
  * @limit cluster
  */
 export const TEMPORARY_HAND_OVER_MS = 15 * 60_000;
-/**
- * The maximum number of concurrent requests for copies that the Raft log does not track: module
- * logs, checkpoints and submitted files.
- */
-export const UNTRACKED_REQUESTS_MAX = 64;
-/** The number of modules scanned per step for logs, checkpoints and submitted files to copy. */
-export const UNTRACKED_SCAN_MAX = 5000;
-/**
- * The maximum number of queued copies of module logs, checkpoints and submitted files. If the queue
- * overflows, all modules are scanned again.
- */
-export const UNTRACKED_QUEUE_MAX = 10_000;
-/** The delay before retrying a failed copy of a module log, checkpoint or submitted file. */
-export const UNTRACKED_RETRY_MS = 30_000;
-/**
- * The maximum number of attempts to copy one module log, checkpoint or submitted file. The count is
- * reset when a node is lost.
- */
-export const UNTRACKED_ATTEMPTS_MAX = 10;
+/** The maximum number of new checkpoints that are copied at once, before they are recorded. */
+export const CHECKPOINT_COPIES_MAX = 64;
+/** The maximum number of submitted files, logs and checkpoints of live runs that are copied at once. */
+export const LIVE_COPIES_MAX = 64;
+/** The maximum number of those that wait for their turn. An audit finds any others. */
+export const LIVE_QUEUE_MAX = 10_000;
+/** The delay before the audit that follows a failed copy for a live run. */
+export const LIVE_RETRY_MS = 30_000;
 /** Responses smaller than this are too short to measure the download rate. */
 export const RATE_RESPONSE_BYTES_MIN = 256 * 1024;
 /** A sample of a transfer rate is complete after this many bytes, or after this much time. */

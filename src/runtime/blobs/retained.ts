@@ -12,8 +12,7 @@ import type { CountedRef } from './inventory-requests.ts';
 export type CountedRoot = BlobRoot & CountedRef;
 
 /**
- * Returns the roots of one part of a run, without the checkpoint of an unfinished module. That is
- * copied whenever it is written (`leader/copies/untracked-copies.ts`).
+ * Returns the roots of one part of a run, without the checkpoint of an unfinished module.
  * @param index A module index or SUBMITTED.
  */
 export function retainedBy(run: RunRecord, index: number): BlobRoot[] {
@@ -21,11 +20,11 @@ export function retainedBy(run: RunRecord, index: number): BlobRoot[] {
 }
 
 /**
- * Returns the roots of `retainedBy` in the units in which their copies are counted. The size of a
- * stripe is an estimate, because the log has only the total of its list.
+ * Returns the roots of one part of a run in the units in which their copies are counted. The size of
+ * a stripe is an estimate, because the log has only the total of its list.
  */
 export function countedRoots(state: CellState, run: RunRecord, index: number): CountedRoot[] {
-  const roots = retainedBy(run, index);
+  const roots = rootsOf(run, index);
   if (index !== SUBMITTED) return roots;
   const striped = stripedLists(run);
   return withoutUnsent(state, run, roots).flatMap((root): CountedRoot[] => {

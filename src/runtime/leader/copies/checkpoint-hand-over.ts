@@ -1,7 +1,7 @@
 /**
  * Makes sure that a node that stays has each checkpoint of an unfinished module, before a temporary
- * node leaves. Audits omit these checkpoints, and the log does not record who has them. The node
- * that is asked first has normally copied the checkpoint already, and answers at once.
+ * node leaves. The shortfall omits these checkpoints, and the log does not record who has them. The
+ * node that is asked first has normally copied the checkpoint already, and answers at once.
  * Failed copies are retried for as long as the leaving node waits.
  */
 import { blobsOf } from '../../../core/cell/spec/files/files.ts';

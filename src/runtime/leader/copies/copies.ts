@@ -52,7 +52,6 @@ import {
   LOSS_GRACE_MAX_MS,
   LOSS_GRACE_MIN_MS,
 } from '../../blobs/limits.ts';
-import { UntrackedCopies } from './untracked-copies.ts';
 import { slowLast } from '../../blobs/links/slow-nodes.ts';
 import { rankedNodes, temporaryLast } from '../../blobs/ranked-nodes.ts';
 import { producersFor } from '../../../core/cell/state/lists/same-row.ts';
@@ -111,7 +110,6 @@ export class Copies {
    */
   readonly #fullUntil = new Map<NodeId, number>();
   readonly #leaving = new Map<NodeId, Leaving>();
-  readonly #loose: UntrackedCopies;
   readonly #confirmations: Confirmations;
   #changes: HolderItem[] = [];
   #lost: LostItem[] = [];
@@ -132,7 +130,6 @@ export class Copies {
       ...init,
       couldKeep: (node, checkpoint) => this.#couldKeepCheckpoint(this.staying(), node, checkpoint),
     });
-    this.#loose = new UntrackedCopies(init);
     this.#confirmations = new Confirmations({
       ...init,
       missing: (module) => {
@@ -151,21 +148,19 @@ export class Copies {
       this.#consider(module);
       if (isUnconfirmed(module)) this.#confirm(module);
     });
-    this.#loose.rebuild();
   }
 
   stop(): void {
     this.#stopped = true;
     this.#ticks.cancel();
     this.checkpoints.stop();
-    this.#loose.stop();
     this.#confirmations.stop();
     for (const short of this.#short.values()) this.#drop(short);
   }
 
   /**
-   * Handles a change to a module's phase. The module may have finished with artifacts or a log to
-   * replicate, or may be running again.
+   * Handles a change to a module's phase. The module may have finished with artifacts to replicate,
+   * or may be running again.
    */
   made(run: RunNumber, module: number): void {
     const state = this.#init.state();
@@ -173,25 +168,16 @@ export class Copies {
     if (record === undefined) return;
     this.#consider(record);
     this.#confirm(record);
-    this.#loose.ended(record);
     // A module that runs again needs its input files again. Recheck them, because their holders may
     // have left in the meantime.
     if (record.generation > 1 && !isFinal(record.phase))
       for (const source of sourcesOf(record)) this.#consider(source);
   }
 
-  /**
-   * Examines results after they were applied, including rejected ones. A result may report missing
-   * input files, or carry a stopped execution's log that needs a second copy.
-   */
+  /** Examines applied results, including rejected ones, for reports of missing input files. */
   resultsApplied(items: readonly ResultItem[]): void {
-    const state = this.#init.state();
-    for (const { run, module, fence, outcome } of items) {
+    for (const { run, module, outcome } of items)
       if (outcome.error?.code === 'INPUT_MISSING') this.missed(run, module);
-      const record =
-        this.#stopped || outcome.log === undefined ? undefined : moduleAt(state, run, module);
-      if (record !== undefined && record.acceptedFence !== fence) this.#loose.ended(record);
-    }
   }
 
   /**
@@ -205,40 +191,14 @@ export class Copies {
     }
   }
 
-  acceptedBy(requestKey: string, node: NodeId): void {
-    this.#loose.acceptedBy(requestKey, node);
-  }
-
-  originOf(item: ModuleRecord): NodeId | undefined {
-    return this.#loose.originOf(item);
-  }
-
-  readonly receiverOf: UntrackedCopies['receiverOf'] = (run) => this.#loose.receiverOf(run);
-
-  /** Copies the files of a run whose upload to `node` has finished after the run began. */
-  uploaded(run: RunNumber, node: NodeId): void {
-    this.#loose.came(run, node);
-  }
-
-  /** Copies the files of a run again, after one of its lists has ceased to be spread. */
-  spreadAbandoned(run: RunNumber): void {
-    this.#loose.came(run);
-  }
-
-  /** Handles a new run, which may come with files or reuse the results of earlier runs. */
+  /** Handles a new run, which may reuse the results of earlier runs. */
   submitted(run: RunNumber): void {
     const state = this.#init.state();
-    this.#loose.came(run);
     for (const module of state.runs.get(run)?.modules ?? []) {
       if (module.outcome?.files === undefined) continue;
       this.#consider(module);
       this.#confirm(module);
     }
-  }
-
-  checkpointed(run: RunNumber, module: number): void {
-    const record = moduleAt(this.#init.state(), run, module);
-    if (record !== undefined) this.#loose.checkpointed(record);
   }
 
   /**
@@ -249,14 +209,12 @@ export class Copies {
     this.#leaving.delete(node);
     this.#stay = undefined;
     if (this.staying().size <= COPIES) this.#each((module) => this.#consider(module));
-    this.#loose.nodeCame();
   }
 
   nodeWent(node: NodeId): void {
     this.#leaving.delete(node);
     this.#fullUntil.delete(node);
     this.#stay = undefined;
-    this.#loose.nodeWent(node);
     this.#each((module) => {
       if (module.holders.includes(node)) this.#consider(module);
     });

@@ -36,6 +36,8 @@ export interface AuditInit {
   /** Returns how long ago the run finished, in milliseconds; 0 for an unfinished run. */
   readonly ageOf: (run: RunRecord) => number;
   readonly shortfall: Shortfall;
+  /** Receives the blobs of an unfinished run that lack a copy, each with the nodes that have it. */
+  readonly shortInLiveRun: (run: RunRecord, module: number, roots: readonly CountedRoot[]) => void;
   /** Corrects the holders that the log records. */
   readonly record: (changes: readonly HolderItem[]) => void;
   /** Called when a node with a session did not respond, so the counts may be too low. */
@@ -102,7 +104,7 @@ export class Audit {
     const { state, shortfall } = this.#init;
     this.#number++;
     yield* this.triggers();
-    yield* this.some(ownersOf([...state().runs.values()]));
+    yield* this.some(ownersOf(liveFirst(state())));
     let looked = 0;
     for (const blob of shortfall.values()) {
       if (blob.audit !== this.#number) shortfall.delete(blob);
@@ -180,7 +182,11 @@ export class Audit {
     const current = batch.filter(
       ({ run }) => run === undefined || this.#init.state().runs.get(run.number) === run,
     );
-    for (const item of current) for (const blob of item.blobs) this.#count(item, blob);
+    for (const item of current) {
+      // The next checkpoint soon replaces a transient blob, so the shortfall does not track it.
+      for (const blob of item.blobs) if (blob.isTransient !== true) this.#count(item, blob);
+      if (nodes.length >= COPIES) this.#reportIfLive(item);
+    }
     this.#init.record(current.flatMap((item) => this.#holderChanges(item)));
   }
 
@@ -221,6 +227,14 @@ export class Audit {
     if (holders.length < COPIES) return true;
     const targets = this.#init.targets();
     return targets.size > 0 && !holders.some((node) => targets.has(node));
+  }
+
+  #reportIfLive(item: Item): void {
+    const { run, module, blobs } = item;
+    if (run === undefined || isRunFinal(run.phase)) return;
+    const short = blobs.filter((blob) => this.#isShort(item, blob));
+    const roots = short.map((blob) => ({ ...blob, holders: holdersOf(item, blob) }));
+    this.#init.shortInLiveRun(run, module, roots);
   }
 
   #count(item: Item, blob: CountedRoot): void {
@@ -302,6 +316,11 @@ export function ageOfOwner(
 function hasOnlyCode(run: RunRecord, module: number): boolean {
   const hasFiles = (): boolean => submittedFiles(run.spec.params).size + packsOfRun(run).size > 0;
   return module === SUBMITTED && !hasFiles();
+}
+
+function liveFirst({ runs }: CellState): RunRecord[] {
+  const rank = ({ phase }: RunRecord): number => Number(isRunFinal(phase));
+  return [...runs.values()].toSorted((a, b) => rank(a) - rank(b));
 }
 
 export function* ownersOf(runs: Iterable<RunRecord>): Generator<Owner> {

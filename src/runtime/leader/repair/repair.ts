@@ -1,11 +1,12 @@
 /**
- * Restores the second copy of every retained artifact, log and submitted file in the background.
- * This class decides when to audit and when to copy: an audit finds under-replicated blobs, and a
- * copy round repairs them. None of this state is in the log, so a new leader starts with a full
- * audit.
+ * Makes and restores the second copies of retained artifacts, logs and submitted files in the
+ * background. This class decides when to audit and when to copy: an audit finds under-replicated
+ * blobs, and a copy round repairs them. Those of live runs go to `LiveCopies` at once, and so do new
+ * ones. None of this state is in the log, so a new leader starts with a full audit.
  */
 import { isTemporary } from '../../../core/cell/rules/joined-nodes.ts';
-import { SUBMITTED } from '../../../core/cell/state/files/blob-refs.ts';
+import { rootsOf, SUBMITTED, submittedWith } from '../../../core/cell/state/files/blob-refs.ts';
+import { withoutUnsent } from '../../../core/cell/state/requests/uploads.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../../../core/cell/state/state.ts';
 import type { CellEvent, Command, HolderItem } from '../../../core/cell/spec/types.ts';
 import { backoffMs } from '../../../core/lib/backoff.ts';
@@ -20,6 +21,7 @@ import {
   AUDIT_SETTLE_MS,
   AUDIT_SILENT_MS,
   HOLDERS_PER_ENTRY_MAX,
+  LIVE_RETRY_MS,
   REPAIR_GRACE_MS,
   REPAIR_RETRY_MAX_MS,
   REPAIR_RETRY_MIN_MS,
@@ -31,12 +33,17 @@ import { deferredInputs } from '../copies/deferred-inputs.ts';
 import type { Duty, Holds } from '../duties/duty.ts';
 import { Audit, ownersOf, type AuditInit, type Owner } from './audit.ts';
 import { CopyRound, type CopyRoundInit, type RoundResult } from './copy-round.ts';
+import { LiveCopies, type LiveCopiesInit } from './live-copies.ts';
+import type { Origins } from './origins.ts';
 import { Shortfall, type ShortBlob } from './shortfall.ts';
+import type { SpreadCopies } from './spread-copies.ts';
 
-export interface RepairInit extends Pick<
-  CopyRoundInit,
-  'context' | 'inventory' | 'state' | 'targets' | 'spreads' | 'rateTo'
-> {
+export interface RepairInit
+  extends
+    Pick<CopyRoundInit, 'context' | 'inventory' | 'state' | 'targets' | 'spreads' | 'rateTo'>,
+    Pick<LiveCopiesInit, 'requests' | 'inCopyOrder'> {
+  readonly origins: Origins;
+  readonly spread: Pick<SpreadCopies, 'begin' | 'covers'>;
   /** Returns how long ago a run with this `finishedAt` finished, in milliseconds. */
   readonly ageOf: (finishedAt: number) => number;
   readonly propose: (command: Command) => void;
@@ -50,6 +57,7 @@ export class Repair implements Duty {
   readonly #shortfall = new Shortfall();
   readonly #parts: AuditInit & CopyRoundInit;
   readonly #audit: Audit;
+  readonly #live: LiveCopies;
   /** Modules that changed since they were audited, by run; `all` for a new run. */
   #changed = new Map<RunNumber, Set<number> | 'all'>();
   #changeCount = 0;
@@ -105,15 +113,18 @@ export class Repair implements Duty {
         isRunFinal(phase) ? Math.max(1, Math.round(init.ageOf(finishedAt))) : 0,
       record: (changes) => this.#record(changes),
       incomplete: () => this.#auditLater(AUDIT_SILENT_MS),
+      shortInLiveRun: (record, module, roots) => this.#live.add(record, module, roots, 'audited'),
       copied: (blob) => this.#copied(blob),
     };
     this.#audit = new Audit(this.#parts);
+    this.#live = new LiveCopies({ ...init, failed: () => this.#auditLater(LIVE_RETRY_MS) });
     this.#triggerBlobs = triggerBlobs(init.state());
     this.#keepChanges = keepChanges(init.state());
   }
 
   stop(): void {
     this.#stopped = true;
+    this.#live.stop();
   }
 
   get replication(): Replication {
@@ -157,7 +168,10 @@ export class Repair implements Duty {
       case 'runAdopted':
         return this.#upset();
       case 'runSubmitted':
+        this.filesArrived(event.run);
         return this.#change(event.run, 'all');
+      case 'checkpointed':
+        return this.#checkpointed(event.run, event.module);
       case 'module':
         return this.changed(event.run, event.module);
       case 'runFinal':
@@ -180,10 +194,39 @@ export class Repair implements Duty {
     for (const blob of this.#shortfall.ofRun(number)) this.#drop(blob);
   }
 
-  /** Audits a module soon, because it may have new artifacts or logs. */
+  /** Audits a module soon, because it may have new artifacts or logs. The logs are copied first. */
   changed(number: RunNumber, module: number): void {
     const record = this.#init.state().runs.get(number);
-    if (record !== undefined && retainedBy(record, module).length > 0) this.#change(number, module);
+    const roots = record === undefined ? [] : retainedBy(record, module);
+    if (record === undefined || roots.length === 0) return;
+    if (module !== SUBMITTED) this.#live.add(record, module, roots, 'presumed');
+    this.#change(number, module);
+  }
+
+  /**
+   * Copies the files that were submitted with a run. Call it again when their upload has finished,
+   * or a list has ceased to be spread.
+   * @param uploadedTo The node that has received the upload.
+   */
+  filesArrived(number: RunNumber, uploadedTo?: NodeId): void {
+    const { origins, spread } = this.#init;
+    const state = this.#init.state();
+    const record = state.runs.get(number);
+    if (record === undefined) return;
+    const receiver = origins.record(record, uploadedTo);
+    if (state.finished.has(number)) return;
+    if (receiver !== undefined) spread.begin(record, receiver);
+    const origin = origins.ofRun(record);
+    const holders = origin === undefined ? [] : [origin];
+    const roots = submittedWith(record.spec).map((root) => ({ ...root, holders }));
+    this.#live.add(record, SUBMITTED, withoutUnsent(state, record, roots), 'presumed');
+  }
+
+  #checkpointed(number: RunNumber, module: number): void {
+    const record = this.#init.state().runs.get(number);
+    if (record === undefined) return;
+    const roots = rootsOf(record, module).filter(({ isTransient }) => isTransient === true);
+    this.#live.add(record, module, roots, 'presumed');
   }
 
   /** Audits everything soon, because a blob that belongs to no run may lack a copy. */

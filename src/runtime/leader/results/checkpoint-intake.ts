@@ -20,7 +20,7 @@ import { copyToAny, type CopyToAnyRequest } from '../../blobs/copy-to-any.ts';
 import {
   HAND_OVER_NOW_MS,
   TEMPORARY_HAND_OVER_MS,
-  UNTRACKED_REQUESTS_MAX,
+  CHECKPOINT_COPIES_MAX,
 } from '../../blobs/limits.ts';
 import { run as runFlow } from '../../flow.ts';
 
@@ -179,7 +179,7 @@ export class CheckpointIntake {
 
   #askNext(): void {
     for (const [fence, pending] of this.#pending) {
-      if (this.#asked >= UNTRACKED_REQUESTS_MAX) return;
+      if (this.#asked >= CHECKPOINT_COPIES_MAX) return;
       if (pending.giveUp !== undefined) continue;
       const { run, module } = pending.copied.claim;
       const { size } = pending.copied.files;

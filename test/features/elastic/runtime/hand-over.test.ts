@@ -4,6 +4,7 @@ import test from 'node:test';
 import { nodeId, type Cid, type NodeId } from '../../../../src/core/lib/ids.ts';
 import { keyOf } from '../../../../src/runtime/blobs/inventory-requests.ts';
 import { wait } from '../../../../src/runtime/flow.ts';
+import { Origins } from '../../../../src/runtime/leader/repair/origins.ts';
 import { Repair } from '../../../../src/runtime/leader/repair/repair.ts';
 import { module, succeeded, TestCell } from '../../../core/cell/support/cells.ts';
 import { FakeContext } from '../../../runtime/fake-context.ts';
@@ -39,6 +40,10 @@ class Bench {
       ageOf: () => 0,
       propose: () => undefined,
       stamp: () => cell.now,
+      origins: new Origins(() => cell.state),
+      spread: { begin: () => undefined, covers: () => false },
+      inCopyOrder: (nodes) => [...nodes],
+      requests: { ask: () => () => undefined, recentKeepers: () => [] },
       inventory: {
         ask: (node, blobs, source?: string) =>
           wait((done) => {

@@ -38,7 +38,6 @@ class Bench {
       inventory: { ask: () => assert.fail('no temporary node leaves in these tests') },
       context: this.fake.context,
       requests: {
-        recentKeepers: () => [],
         ask: (request) => {
           this.asked.push(request);
           return () => undefined;

@@ -10,7 +10,7 @@ import { cidOf } from '../../../../src/protocol/blobs/cid.ts';
 import { CheckpointIntake } from '../../../../src/runtime/leader/results/checkpoint-intake.ts';
 import { copyOrder } from '../../../../src/runtime/blobs/copy-order.ts';
 import type { CopyOutcome, CopyRequest } from '../../../../src/runtime/blobs/copy-requests.ts';
-import { UNTRACKED_REQUESTS_MAX } from '../../../../src/runtime/blobs/limits.ts';
+import { CHECKPOINT_COPIES_MAX } from '../../../../src/runtime/blobs/limits.ts';
 import { cellName, module, TestCell } from '../../../core/cell/support/cells.ts';
 import { FakeContext } from '../../fake-context.ts';
 
@@ -41,7 +41,6 @@ class Bench {
         size,
       ),
     requests: {
-      recentKeepers: () => [],
       ask: (request) => {
         this.asked.push(request);
         return () => void (this.asked = this.asked.filter((one) => one !== request));
@@ -133,10 +132,10 @@ test('when an execution ends, its newest checkpoint is recorded without waiting 
 
 test('limits concurrent checkpoint replication, and ignores checkpoints of unknown claims', () => {
   const bench = new Bench();
-  const claims = bench.begin(UNTRACKED_REQUESTS_MAX + 10);
+  const claims = bench.begin(CHECKPOINT_COPIES_MAX + 10);
   for (const claim of claims) bench.came(claim, 1);
   bench.came({ ...claims[0]!, fence: 99_999 }, 1);
-  assert.equal(bench.asked.length, UNTRACKED_REQUESTS_MAX);
+  assert.equal(bench.asked.length, CHECKPOINT_COPIES_MAX);
   for (let left = claims.length; left > 0; left--) bench.answer('whole');
   assert.deepEqual([bench.asked.length, bench.recorded.length], [0, claims.length]);
 });
@@ -157,7 +156,7 @@ test("uses a departing node's unreplicated checkpoint only if no replicated chec
 
 test('the checkpoints of a lost node do not delay those of other nodes', () => {
   const bench = new Bench();
-  for (const claim of bench.begin(UNTRACKED_REQUESTS_MAX + 1)) bench.came(claim, 1);
+  for (const claim of bench.begin(CHECKPOINT_COPIES_MAX + 1)) bench.came(claim, 1);
   const other = bench.cell.open('b');
   const run = bench.cell.submit([module('m')]);
   bench.came({ run, module: 0, fence: bench.cell.claim(run, 0, other) }, 2);
