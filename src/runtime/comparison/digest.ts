@@ -73,16 +73,19 @@ export class StateDigests {
 
   receive(from: NodeId, request: Request): void {
     this.#pending = { ...request, from };
-    this.#replica()?.preparer.catchUp(() => undefined);
-    this.answerIfDue();
+    this.#replica()?.preparer.catchUp(() => this.answerIfDue());
   }
 
-  /** Call this after each applied entry. A replica that has passed the index does not answer. */
+  /**
+   * Call this after each applied entry. A replica that has passed the index does not answer. One that
+   * is still encoding its runs lets the index pass, because a capture would hold up its log.
+   */
   answerIfDue(): void {
     if (this.#pending === undefined) return;
     const { from, cell, index } = this.#pending;
     const replica = this.#replica();
     if (replica?.cell !== cell || replica.appliedIndex < index) return;
+    if (replica.preparer.isCatchingUp) return;
     this.#pending = undefined;
     if (replica.appliedIndex > index) return;
 

@@ -2,12 +2,14 @@
  * The leader's duty to compare the members' states at one log index. It writes nothing to the log,
  * and only reports what it finds. See DESIGN.md in this directory.
  */
+import { lastNumber } from '../../core/cell/state/lineage/run-numbers.ts';
 import {
   isMemberOf,
   nodeOfMember,
   type LogIndex,
   type MemberId,
   type NodeId,
+  type RunNumber,
   type SessionId,
 } from '../../core/lib/ids.ts';
 import { membersOf } from '../../core/raft/config.ts';
@@ -29,6 +31,8 @@ const QUORUM_TIMEOUTS_PER_CHECK = 2;
 const CHECKS_PER_COMPARISON = 20;
 /** A comparison waits while live runs have this many modules, because it pauses their progress. */
 const BUSY_MODULES_MIN = 1000;
+/** It also waits after this many entries and jobs since the last check, which are a burst. */
+const BUSY_NUMBERS_MIN = 1000;
 
 /** One request for digests, and its answers. */
 interface Round {
@@ -62,6 +66,8 @@ export class StateComparison implements Duty {
   #attempts = 0;
   /** The number of checks for which the due comparison has waited. */
   #postponements = 0;
+  /** The last run number at the previous check. */
+  #checkedNumber: RunNumber | undefined;
 
   constructor(leadership: Leadership) {
     this.#leadership = leadership;
@@ -77,9 +83,12 @@ export class StateComparison implements Duty {
     if (this.#round !== undefined && !isComplete(this.#round)) this.#judge(this.#round);
     for (const [member, difference] of this.#differences)
       if (!this.#isCurrent(member, difference)) this.#differences.delete(member);
+    const { state } = this.#replica;
+    const number = lastNumber(state);
+    const isBurst = number - (this.#checkedNumber ?? number) >= BUSY_NUMBERS_MIN;
+    this.#checkedNumber = number;
     if (!this.#isDue()) return this.#checkMs;
-    const { state, preparer } = this.#replica;
-    const isBusy = state.liveModules >= BUSY_MODULES_MIN || preparer.isBehind;
+    const isBusy = isBurst || state.liveModules >= BUSY_MODULES_MIN;
     if (!isBusy || this.#postponements >= CHECKS_PER_COMPARISON) return this.#requestDigests();
     this.#postponements += 1;
     return this.#checkMs;
@@ -142,7 +151,7 @@ export class StateComparison implements Duty {
     this.#checks = 0;
     this.#postponements = 0;
     this.#attempts += 1;
-    if (this.#replica.preparer.isBehind) yield* this.#letMembersCatchUp();
+    yield* this.#letMembersCatchUp();
     let index = Infinity;
     while (raft.lastIndex < index) {
       const before = raft.lastIndex;
@@ -157,7 +166,7 @@ export class StateComparison implements Duty {
     return this.#checkMs;
   }
 
-  /** A request makes a member encode the runs of a burst, even if it never reaches the index. */
+  /** A request makes a member encode its changed runs, even if it never reaches the index. */
   *#letMembersCatchUp(): Flow {
     const { cell, preparer } = this.#replica;
     for (const { node } of this.#reachableMembers())

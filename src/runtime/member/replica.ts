@@ -727,7 +727,6 @@ export class Replica {
     this.#old = OldReplica.of(this.#context, this.raft, arrived.sections, arrived.restored);
     this.#applier.replace(state, meta.index);
     this.#image.clear();
-    this.preparer.changed();
     this.#noopTerm = undefined;
     this.#pace.begun();
     this.#pace.taken(arrived.sections);
@@ -805,7 +804,6 @@ export class Replica {
     if (this.hasChangedOver) recordTerm(this.state, entry, this.raft.configAt(index));
     if (entry.kind === 'noop' || this.#noopTerm === undefined) this.#noopTerm = entry.term;
     this.#pace.applied(entry, applied?.events);
-    this.preparer.changed(applied?.events);
     const pending = this.#proposals.applied(index);
     const isNew = index > this.#lastAtStartup.index && this.oldLevel === undefined;
     if (!this.leads && isNew) this.#logClock.observe(this.state.now);

@@ -126,21 +126,16 @@ export class SnapshotImage {
   /**
    * Encodes runs ahead of the next capture. Entries may be applied between its slices. It drops a
    * section whose run changes meanwhile, and ends if the state is replaced.
-   * @param restedAt Live runs that a later entry has changed are skipped.
    * @returns The number of runs that it has encoded.
    */
-  *prepare(
-    current: () => CellState | undefined,
-    restedAt: LogIndex,
-    slice: Slice,
-  ): Generator<undefined, number> {
+  *prepare(current: () => CellState | undefined, slice: Slice): Generator<undefined, number> {
     const state = current();
     if (state === undefined) return 0;
     const startedAt = state.appliedIndex;
     let count = 0;
     for (const run of state.runs.values()) {
-      const upTo = isRunFinal(run.phase) ? startedAt : restedAt;
-      if (run.revision > this.#preparedAt && run.revision <= upTo && this.#isWorthPreparing(run)) {
+      const isDue = run.revision > this.#preparedAt && run.revision <= startedAt;
+      if (isDue && this.#isWorthPreparing(run)) {
         const { number, revision } = run;
         const work = this.#encodeRun(state, sectionOf(run), slice);
         let next = work.next();
@@ -158,7 +153,7 @@ export class SnapshotImage {
       yield undefined;
       if (current() !== state) return count;
     }
-    this.#preparedAt = Math.min(restedAt, startedAt);
+    this.#preparedAt = startedAt;
     if (this.#runs.size <= state.runs.size) return count;
     for (const number of this.#runs.keys()) if (!state.runs.has(number)) this.#runs.delete(number);
     return count;

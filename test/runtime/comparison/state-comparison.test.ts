@@ -87,11 +87,12 @@ test('both of two differing members are reported until one of them leaves [full]
 test('a member that never answers hides no difference, and is asked ever more rarely [full]', (t) => {
   const { scene, plant, reportedBy } = stage({ nodes: 5 });
   const [leader, odd, silent] = scene.five();
-  const capture = t.mock.method(scene.replica(silent), 'capture', () => {});
+  const capture = t.mock.method(scene.replica(silent), 'captureNow', () => {});
   plant(odd);
   scene.run(3 * COMPARISON_MS);
   assert.deepEqual(reportedBy(leader), [odd.name]);
-  assert.ok(capture.mock.callCount() <= 10, `${capture.mock.callCount()} requests`);
+  const requests = capture.mock.callCount();
+  assert.ok(requests > 0 && requests <= 10, `${requests} requests`);
 });
 
 test('a comparison leaves a cell idle, and is not repeated while the log is unchanged [full]', (t) => {
@@ -101,7 +102,7 @@ test('a comparison leaves a cell idle, and is not repeated while the log is unch
   const { context } = scene.leader.runtime!;
   scene.until('the cell is idle', () => context.idle.leadsIdleCell, 30_000, 50);
   const before = states.comparisons;
-  const capture = t.mock.method(scene.replica(scene.leader), 'capture');
+  const capture = t.mock.method(scene.replica(scene.leader), 'captureNow');
   assert.equal(
     scene.comes(() => !context.idle.leadsIdleCell, 200_000, 100),
     false,

@@ -1,7 +1,7 @@
-/** Runs are encoded in the background, but not during a burst, unless a capture needs them. */
+/** Runs are encoded only when a capture needs them, and entries are applied meanwhile. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { CellEvent } from '../../../src/core/cell/spec/types.ts';
+import { runToCompletion } from '../../../src/core/lib/slice.ts';
 import { SectionPreparer } from '../../../src/runtime/member/section-preparer.ts';
 import { SnapshotImage } from '../../../src/runtime/member/snapshot-image.ts';
 import { BacklogCell } from '../../core/cell/support/backlog-cell.ts';
@@ -17,38 +17,40 @@ class CountingImage extends SnapshotImage {
   }
 }
 
-function finishJobs(count: number) {
+function setUp() {
   const [fake, cell, image] = [new FakeContext(), new BacklogCell(), new CountingImage()];
   const preparer = new SectionPreparer(fake.context, image, () => cell.state);
-  for (let job = 0; job < count; job++) {
-    cell.finish(cell.start().run);
-    preparer.changed([{ type: 'runFinal' } as CellEvent]);
-  }
-  const pass = (seconds: number): void => {
-    for (let step = 0; step < 10 * seconds; step++) fake.pass(100);
+  const finish = (count: number): void => {
+    for (let job = 0; job < count; job++) cell.finish(cell.start().run);
   };
-  pass(2);
-  return { image, preparer, pass };
+  const waitUntilCaughtUp = (): void => {
+    for (let turn = 0; turn < 1000 && preparer.isCatchingUp; turn++) fake.pass(1);
+    assert.equal(preparer.isCatchingUp, false);
+  };
+  return { cell, image, preparer, finish, waitUntilCaughtUp };
 }
 
-test('a few finished runs are encoded at once, and a capture does not wait', () => {
-  const { image, preparer } = finishJobs(10);
-  let isReady = false;
-  preparer.catchUp(() => (isReady = true));
-  assert.deepEqual([image.encoded, isReady], [10, true]);
+test('a capture waits until the finished runs are encoded, and the next one encodes only new runs', () => {
+  const { image, preparer, finish, waitUntilCaughtUp } = setUp();
+  const encodedBefore: number[] = [];
+  for (const count of [300, 5]) {
+    finish(count);
+    preparer.catchUp(() => encodedBefore.push(image.encoded));
+    waitUntilCaughtUp();
+  }
+  assert.deepEqual(encodedBefore, [300, 305]);
 });
 
-test('the runs of a burst are encoded once it has ended', () => {
-  const { image, preparer, pass } = finishJobs(60);
-  assert.deepEqual([image.encoded, preparer.isBehind], [0, true]);
-  pass(10);
-  assert.deepEqual([image.encoded, preparer.isBehind], [60, false]);
-});
-
-test('a capture during a burst waits until its runs are encoded', () => {
-  const { image, preparer, pass } = finishJobs(60);
-  let encodedBefore = 0;
-  preparer.catchUp(() => (encodedBefore = image.encoded));
-  pass(1);
-  assert.equal(encodedBefore, 60);
+test('runs that finish during a pass are encoded too, and the snapshot equals a fresh one', () => {
+  const { cell, image, preparer, finish, waitUntilCaughtUp } = setUp();
+  finish(300);
+  preparer.catchUp(() => undefined);
+  assert.equal(preparer.isCatchingUp, true);
+  finish(20);
+  waitUntilCaughtUp();
+  assert.equal(image.encoded, 320);
+  assert.deepEqual(
+    runToCompletion((slice) => image.encode(cell.state, slice)),
+    runToCompletion((slice) => new SnapshotImage().encode(cell.state, slice)),
+  );
 });
