@@ -12,6 +12,7 @@ import type { AssignItem } from '../../protocol/messages.ts';
 import type { NodeContext } from '../context.ts';
 import type { Routine } from '../routine.ts';
 import type { ClaimFiles } from './claim-files.ts';
+import { GROUP_WAIT_MS } from './deliveries.ts';
 import { claimOf } from './execution.ts';
 
 /** The longest time for which a start remains unreported. */
@@ -29,6 +30,14 @@ export interface QueuedClaim {
   readonly at: number;
   /** Stops fetching the claim's inputs early. */
   readonly withdraw: () => void;
+}
+
+interface UnreportedStart {
+  readonly claim: RunningClaim;
+  /** When the claim started, in monotonic ms. */
+  readonly at: number;
+  /** The result of a call in a stream is usually only a moment away. */
+  readonly isStreamed: boolean;
 }
 
 export interface ClaimQueueHooks {
@@ -55,8 +64,7 @@ export class ClaimQueue {
   /** The highest fence since the queue was last cleared. */
   #fenceMax = 0;
   #isUnsorted = false;
-  /** The claims whose start is not reported yet, and when each started, in monotonic ms. */
-  readonly #unreported = new Map<Fence, { readonly claim: RunningClaim; readonly at: number }>();
+  readonly #unreported = new Map<Fence, UnreportedStart>();
   readonly #reports: Routine;
 
   constructor(context: NodeContext, hooks: ClaimQueueHooks) {
@@ -65,7 +73,7 @@ export class ClaimQueue {
     this.#reports = context.routine(
       () => START_REPORT_MS,
       () => {
-        this.report([]);
+        this.report();
         return false;
       },
     );
@@ -112,9 +120,22 @@ export class ClaimQueue {
   }
 
   /** Notes the start of a claim that has left the queue. */
-  started(item: AssignItem): void {
-    this.#unreported.set(item.fence, { claim: claimOf(item), at: this.#context.now() });
+  started(item: AssignItem, isStreamed = false): void {
+    this.#unreported.set(item.fence, { claim: claimOf(item), at: this.#context.now(), isStreamed });
     this.#reports.wake();
+  }
+
+  /** Notes a result that waits only for its group. It proves the start, if it is sent in time. */
+  resultGrouped(fence: Fence): void {
+    const start = this.#unreported.get(fence);
+    const sentAt = this.#context.now() + GROUP_WAIT_MS;
+    if (start !== undefined && sentAt - start.at <= START_REPORT_MS) this.#unreported.delete(fence);
+  }
+
+  /** Notes results that are being sent. Each proves its own start, and other starts go with them. */
+  resultsSent(results: readonly { readonly fence: Fence }[]): void {
+    for (const { fence } of results) this.#unreported.delete(fence);
+    if ([...this.#unreported.values()].some(({ isStreamed }) => !isStreamed)) this.report();
   }
 
   #inOrder(): MapIterator<QueuedClaim> {
@@ -154,12 +175,8 @@ export class ClaimQueue {
     return items;
   }
 
-  /**
-   * Sends the unreported starts. They are not resent, because keepalives correct a lost report.
-   * @param results The results that are being sent. Each proves its own start.
-   */
-  report(results: readonly { readonly fence: Fence }[]): void {
-    for (const { fence } of results) this.#unreported.delete(fence);
+  /** Sends the unreported starts. They are not resent, because keepalives correct a lost report. */
+  report(): void {
     if (this.#unreported.size === 0) return;
     const now = this.#context.now();
     const starts = Array.from(this.#unreported.values(), ({ claim, at }) => ({

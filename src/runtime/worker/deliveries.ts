@@ -23,7 +23,7 @@ export interface DeliveriesHooks extends Omit<AwaitingCopiesHooks, 'send'> {
  * The longest time for which a success waits for others. A group shares its syncs, its messages and
  * its log write, which cost more than a short module does.
  */
-const GROUP_WAIT_MS = 150;
+export const GROUP_WAIT_MS = 150;
 
 interface Delivery {
   readonly item: ResultItem;

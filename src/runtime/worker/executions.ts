@@ -169,6 +169,7 @@ export class Executions {
         if (returned.length > 0) this.#decline(returned, false);
         this.#reportAndAdvance();
       },
+      advance: () => this.queue.advance(),
       allSettled: init.changed,
     });
     this.queue = new ClaimQueue(context, {
@@ -497,7 +498,7 @@ export class Executions {
   /** Sends the results and starts that the leader awaits after a recall, and continues the queue. */
   #reportAndAdvance(): void {
     this.#init.results.flush();
-    this.queue.report([]);
+    this.queue.report();
     this.queue.advance();
   }
 
@@ -670,7 +671,7 @@ export class Executions {
     const { given, done, exited } = this.#watch(running, execution, opened?.secrets, withdraw);
     inputs.stream(stream.port!, given, {
       begun: () => {
-        if (this.#running.get(item.fence) === running) this.queue.started(running.item);
+        if (this.#running.get(item.fence) === running) this.queue.started(running.item, true);
         this.#began(running, execution);
         this.#streamed.settled(running);
       },
@@ -851,7 +852,7 @@ export class Executions {
       !(INPUT_BYTES_OUTPUT in outcome.values)
     ) {
       // The leader must know that a queued item has started, because it may have edited its file.
-      if (item.isFirstExecution) this.queue.report([]);
+      if (item.isFirstExecution) this.queue.report();
       // The module itself did not fail, so decline the claim to have it requeued. If the module had
       // printed output, this branch is skipped and a result is sent, to preserve the log.
       this.#decline([claimOf(item)], false);
@@ -864,6 +865,7 @@ export class Executions {
     const { origin, readerNode } = running;
     const isCopied = outcome.ok || (running.copiesFailure && outcome.files !== undefined);
     const copies = isCopied ? running.copies : 0;
+    if (copies === 0) this.queue.resultGrouped(fence);
     this.#init.results.add(resultOf(item, outcome), copies, origin, groupMax, readerNode);
     // The node may lack the disk space to offer the free slot.
     if ((this.#init.hooks.space?.itemSlots ?? Infinity) < Infinity) this.#init.changed();

@@ -12,6 +12,8 @@ import type { Assigned, Running } from './running.ts';
 export interface StreamedClaimsHooks {
   /** Declines these returned claims, reports the starts of the others, and continues the queue. */
   answer(returned: RunningClaim[]): void;
+  /** Continues the queue, to which claims have returned that nobody has recalled. */
+  advance(): void;
   /** Called after `awaitAll`, once no claim is left in doubt. */
   readonly allSettled: () => void;
 }
@@ -24,7 +26,8 @@ export class StreamedClaims {
   readonly #unsettled = new Map<Running, 'keep' | 'decline'>();
   /** Returned claims that will be declined in one message. */
   readonly #toDecline: RunningClaim[] = [];
-  #isAnswerDue = false;
+  /** What is due at the end of this turn. Only a recall needs an answer. */
+  #due: 'answer' | 'advance' | undefined;
   #isAwaited = false;
 
   constructor(context: NodeContext, hooks: StreamedClaimsHooks) {
@@ -103,7 +106,7 @@ export class StreamedClaims {
     const wasRecalled = this.isRecalled(running);
     if (!this.#unsettled.delete(running)) return;
     // The leader waits to hear of each recalled claim.
-    if (wasRecalled) this.#answerSoon();
+    if (wasRecalled) this.#soon('answer');
     if (this.size > 0 || !this.#isAwaited) return;
     this.#isAwaited = false;
     this.#context.defer(this.#hooks.allSettled);
@@ -113,7 +116,7 @@ export class StreamedClaims {
   returned(running: Running, isDeclined: boolean): void {
     if (isDeclined) this.#toDecline.push(claimOf(running.item));
     this.settled(running);
-    this.#answerSoon();
+    this.#soon(isDeclined ? 'answer' : 'advance');
   }
 
   /** Drops the returned claims that have not been declined yet, because their cell has been left. */
@@ -122,12 +125,15 @@ export class StreamedClaims {
   }
 
   /** The delay lets all the calls of a stream come back first. */
-  #answerSoon(): void {
-    if (this.#isAnswerDue) return;
-    this.#isAnswerDue = true;
+  #soon(what: 'answer' | 'advance'): void {
+    const wasDue = this.#due !== undefined;
+    if (this.#due !== 'answer') this.#due = what;
+    if (wasDue) return;
     this.#context.defer(() => {
-      this.#isAnswerDue = false;
-      this.#hooks.answer(this.#toDecline.splice(0));
+      const due = this.#due;
+      this.#due = undefined;
+      if (due === 'answer') this.#hooks.answer(this.#toDecline.splice(0));
+      else this.#hooks.advance();
     });
   }
 }

@@ -134,7 +134,7 @@ export class Worker {
     const send: DeliveriesHooks['send'] = (message) => {
       if (this.#cell === '' || this.#leader === '') return;
       context.sendWork(this.#leader, { ...message, cell: this.#cell });
-      if (message.type === 'results') this.#executions.queue.report(message.items);
+      if (message.type === 'results') this.#executions.queue.resultsSent(message.items);
     };
     this.results = new Deliveries(context, {
       requests: hooks.requests,
@@ -439,7 +439,7 @@ export class Worker {
     if (this.#sent.size > KEEPALIVES_REMEMBERED_MAX)
       this.#sent.delete(this.#sequence - KEEPALIVES_REMEMBERED_MAX);
     this.#executions.queue.returnIfStalled();
-    this.#executions.queue.report([]);
+    this.#executions.queue.report();
     const running = this.#executions.claims();
     const queued = this.#executions.queued();
     const exited = this.#executions.exited();

@@ -932,6 +932,22 @@ test('a stream holds one slot, and its calls count as queued until they begin', 
   assert.equal(fixture.worker.slotsUsed, fixture.fake.context.capabilities.slots);
 });
 
+function startsOf(fixture: Fixture): Fence[] {
+  return fixture.take('started').flatMap(({ starts }) => starts.map(({ fence }) => fence));
+}
+
+test('a quick call in a stream needs no report of its start, and a slow one gets it in time', () => {
+  const fixture = withStream();
+  const quick = { ...succeeded(), durationMs: 1 };
+  end(fixture, 3, quick);
+  report(fixture, 4, 'begun');
+  assert.deepEqual(startsOf(fixture), [], 'the result of call 3 travels alone');
+  fixture.fake.process.run(() => fixture.executor.streamed.get(4)!.done(quick));
+  report(fixture, 5, 'begun');
+  fixture.fake.pass(250);
+  assert.deepEqual(startsOf(fixture), [5]);
+});
+
 test('the calls that a stream returns regain their places in the queue', () => {
   const fixture = withStream();
   for (const fence of [4, 5]) report(fixture, fence, 'returned');
