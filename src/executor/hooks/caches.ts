@@ -20,7 +20,7 @@ import {
 import type { CacheCopy } from '../workdir/cache-copies/layout.ts';
 import { readOrigin, type CacheOrigin } from '../workdir/cache-origin.ts';
 import { copyFiles } from '../workdir/copy-files.ts';
-import { TarNames } from '../workdir/tar-reader.ts';
+import { TarNames } from '../workdir/tar-entries.ts';
 import type { ExecutionDirectory } from '../workdir/working-directory.ts';
 import { copyToMount } from './cache-mounts.ts';
 import type { Hook, HookFactory, HookTools, Variables } from './hook.ts';

@@ -22,7 +22,7 @@ import {
 } from './cache-origin.ts';
 import { EncodedMentions } from './encoded-mentions.ts';
 import { namedPath } from './find-outputs.ts';
-import { TarReader, type TarVisitor } from './tar-reader.ts';
+import { tarSink, type TarVisitor } from './tar-entries.ts';
 import type { ExecutionDirectory } from './working-directory.ts';
 import { grantAccess, handOver, takeBack } from './isolation/hand-over.ts';
 import { isolation } from './isolation/module-user.ts';
@@ -125,7 +125,8 @@ export async function visitCache<Visitor extends TarVisitor>(
   over: AbortSignal,
 ): Promise<Visitor> {
   const undoing = await decompressing(archive);
-  await pipeline([readContent(archive), ...undoing, new TarReader(visitor)], { signal: over });
+  const sink = await tarSink(visitor);
+  await pipeline([readContent(archive), ...undoing, sink], { signal: over });
   return visitor;
 }
 

@@ -4,7 +4,7 @@
  */
 import zlib from 'node:zlib';
 import { tryOr } from '../../errors.ts';
-import type { TarVisitor } from './tar-reader.ts';
+import type { TarVisitor } from './tar-entries.ts';
 
 /** Larger files are not examined, because they would block the supervisor for too long. */
 const FILE_BYTES_MAX = 4 * 1024 * 1024;
@@ -36,13 +36,19 @@ export class EncodedMentions implements TarVisitor {
     this.#size = 0;
   }
 
-  content(bytes: Buffer, isLast: boolean): void {
+  content(bytes: Buffer): void {
     this.#size += bytes.length;
-    if (this.isFound || this.#size > FILE_BYTES_MAX) return;
-    this.#chunks.push(bytes);
-    if (!isLast) return;
+    if (!this.#isSkipped) this.#chunks.push(bytes);
+  }
+
+  end(): void {
+    if (this.#isSkipped || this.#size === 0) return;
     const file = Buffer.concat(this.#chunks);
     this.isFound = this.#isIn(file) || this.#isIn(tryOr(() => inflated(file), undefined));
+  }
+
+  get #isSkipped(): boolean {
+    return this.isFound || this.#size > FILE_BYTES_MAX;
   }
 
   #isIn(bytes: Buffer | undefined): boolean {

@@ -1,7 +1,7 @@
 /** Names that a disk cannot tell apart never overwrite each other silently. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync, readdirSync, truncateSync } from 'node:fs';
 import fs from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
@@ -12,7 +12,7 @@ import { SOURCE_VARIABLE } from '../../../src/core/cell/spec/files/source.ts';
 import type { Cid } from '../../../src/core/lib/ids.ts';
 import { executorFileStore } from '../../../src/executor/node/executor-file-store.ts';
 import { Checkpoints } from '../../../src/executor/hooks/checkpoint.ts';
-import { TarNames, TarReader } from '../../../src/executor/workdir/tar-reader.ts';
+import { TarNames, tarSink } from '../../../src/executor/workdir/tar-entries.ts';
 import { clashText, findClashes, similarPaths } from '../../../src/pipeline/files/name-clashes.ts';
 import { findInCheckout } from '../../../src/pipeline/files/source/remote-source.ts';
 import { checkout, git, home, skip, write } from '../../pipeline/git/checkout.ts';
@@ -62,6 +62,7 @@ test('equivalent Unicode file names collide on a file system that normalises nam
 for (const tool of [
   'tar -c',
   'tar -c --format=pax',
+  'tar -c --format=pax --sparse',
   'tar -c --format=ustar',
   'bsdtar -c --format=pax',
   'busybox tar -c',
@@ -71,6 +72,7 @@ for (const tool of [
     const long = 'd'.repeat(90);
     const files = { 'a\nb': '', [`${long}/${'f'.repeat(90)}`]: 'x'.repeat(1500), ß: 'x' };
     write(cwd, files);
+    truncateSync(join(cwd, 'ß'), 20_000);
     const { status, stdout } = spawnSync(`${tool} -f - .`, { cwd, shell: true });
     if (status !== 0) return t.skip(`\`${tool}\` does not work`);
     for (const size of [7, 512, 700, stdout.length]) {
@@ -78,7 +80,7 @@ for (const tool of [
       const chunks = Array.from({ length: Math.ceil(stdout.length / size) }, (_, at) =>
         stdout.subarray(at * size, (at + 1) * size),
       );
-      await pipeline(Readable.from(chunks), new TarReader(names));
+      await pipeline(Readable.from(chunks), await tarSink(names));
       assert.deepEqual([names.files.toSorted(), names.folders], [Object.keys(files), [long]]);
     }
   });

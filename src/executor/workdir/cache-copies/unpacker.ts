@@ -10,7 +10,7 @@ import { unpackCache, visitCache } from '../cache-archive.ts';
 import { STAMPS_PER_TURN } from '../file-stamps.ts';
 import { handOver, removeModuleTree } from '../isolation/hand-over.ts';
 import { isolation } from '../isolation/module-user.ts';
-import { TarNames } from '../tar-reader.ts';
+import { TarNames } from '../tar-entries.ts';
 import {
   copiesPath,
   ownerText,
