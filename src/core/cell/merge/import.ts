@@ -20,7 +20,7 @@ import { runIdOf } from '../spec/run-id.ts';
 import { ok, refuse, type Applied } from '../spec/reply.ts';
 import type { CellEvent, Reply } from '../spec/types.ts';
 import { mergeAuditLog, readAuditEntries } from '../state/audit.ts';
-import { advanceEvents, eventPosition } from '../state/lineage/lineage.ts';
+import { advanceEvents, eventPosition, reclaimAlias } from '../state/lineage/lineage.ts';
 import { hasPackedValues } from '../state/packs/refs.ts';
 import { addPart, lastPartOf, rememberForeignKeys } from '../state/requests/requests.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
@@ -273,6 +273,7 @@ function takeRun(
   // A job that was cancelled here as a record has left no tombstone, and its run may have succeeded.
   const wasHere = isGone ? submittedAt < tombstoneHorizon(state) : known !== undefined;
   if (own === undefined && discardIfRemoved(state, homes, run, wasHere, events)) return;
+  if (supports(state.level, 'reclaimedAliases')) reclaimAlias(state, homes[0], known);
   const free = freeOrigins(state, homes, known);
   if (own === undefined) importRun(state, free, run, events);
   else {

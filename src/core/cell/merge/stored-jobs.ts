@@ -13,6 +13,7 @@ import { cancelRun } from '../rules/endings/stop-run.ts';
 import { moduleEvent } from '../rules/endings/close-module.ts';
 import { mergeHistory, takeAttempts } from './executions.ts';
 import { raiseFences } from './fences.ts';
+import { supports } from '../spec/level.ts';
 import { ok, refuse } from '../spec/reply.ts';
 import { shortIdOf } from '../spec/run-id.ts';
 import { sentence } from '../spec/sentences.ts';
@@ -23,6 +24,7 @@ import {
   originsOf,
   ownOriginOf,
   publicIdOf,
+  reclaimAlias,
   setOrigins,
 } from '../state/lineage/lineage.ts';
 import { findTombstone, hasRemovedDuplicate } from '../state/lineage/tombstones.ts';
@@ -210,6 +212,7 @@ export function takeJob(
   if (isGoneForGood(state, sender, sent)) return ok;
   const homes = withFreeId(state, sent, { requestKey, submittedAt: fields.at });
   const known = knownAs(state, homes, requestKey);
+  if (supports(state.level, 'reclaimedAliases')) reclaimAlias(state, homes[0], known);
   if (known !== undefined) addAliases(state, known, homes);
   const isNews = known === undefined || isFurther(state, known, fields);
   if (!isNews || findTombstone(state, requestKey, homes)?.isConclusive) return ok;

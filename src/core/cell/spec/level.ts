@@ -57,6 +57,8 @@ export const featureLevels = {
   specsEvictedTogether: 11,
   /** A merge source sends its terms before its stored jobs, and a fork voids what was seen of its cell. */
   provisionalTerms: 11,
+  /** An imported run or job takes its ID from another that has it as an alias, also from a stored one. */
+  reclaimedAliases: 11,
 } satisfies Record<string, number>;
 
 type Feature = keyof typeof featureLevels;

@@ -157,6 +157,31 @@ inBothDirections('a renamed record gives its ID to the run on the other side', (
   assert.deepEqual([phaseOf(merged, job), phaseOf(merged, renamed)], ['succeeded', 'succeeded']);
 });
 
+for (const ownerForm of ['record', 'run'])
+  for (const renamedForm of ['record', 'run'])
+    inBothDirections(
+      `a ${ownerForm} keeps an ID that another ${renamedForm} has as an alias`,
+      (merge) => {
+        const a = new BacklogCell();
+        const uncommitted = a.restarted();
+        const [owner, other] = [a.start({ key: 'owner' }), uncommitted.start({ key: 'other' })];
+        assert.equal(owner.runId, other.runId);
+        const b = uncommitted.split(successor, { agreed: other.run - 1 });
+        const renamed = findRunOrJob(b.state, other.runId)!;
+        const { requestKey } = findRunOrJob(a.state, owner.runId)!;
+        if (ownerForm === 'run') a.promote(owner.run);
+        if (renamedForm === 'run') b.promote(other.run);
+        const merged = merge(a, b);
+        const keys = (): unknown[] =>
+          [owner, renamed].map(({ runId }) => findRunOrJob(merged.state, runId)?.requestKey);
+        assert.deepEqual(keys(), [requestKey, renamed.requestKey]);
+        merged.promote(
+          ...Array.from(merged.state.backlog.jobs.from(), ({ number }) => number).toReversed(),
+        );
+        assert.deepEqual(keys(), [requestKey, renamed.requestKey]);
+      },
+    );
+
 inBothDirections('a renamed record stays removed if the other side deleted its run', (merge) => {
   const a = new BacklogCell();
   const job = a.start();

@@ -205,9 +205,13 @@ export function knownTerms({ cellId, lineage }: CellState): TermHistory {
 export function reclaimId(state: CellState, number: RunNumber): void {
   const { origins, byOrigin } = state.lineage;
   if (byOrigin.size + state.backlog.byOrigin.size === 0 || origins.has(number)) return;
-  const home = originOf(state, number);
-  const other = byOrigin.get(keyOf(home)) ?? state.backlog.withHome(home)?.number;
-  if (other === undefined) return;
+  reclaimAlias(state, originOf(state, number), number);
+}
+
+/** Takes an origin away from a run or stored job that has it as an alias, unless that is `owner`. */
+export function reclaimAlias(state: CellState, home: Origin, owner: RunNumber | undefined): void {
+  const other = state.lineage.byOrigin.get(keyOf(home)) ?? state.backlog.withHome(home)?.number;
+  if (other === undefined || other === owner) return;
   const rest = originsOf(state, other).filter((one, at) => at === 0 || !isSameOrigin(one, home));
   rename(state, other, rest);
 }
