@@ -152,7 +152,8 @@ export function isSafePath(path: string): boolean {
 }
 
 /** Windows device names, which are reserved with any extension and in any directory. */
-const DEVICES = /^(con|prn|aux|nul|conin\$|conout\$|com[0-9¹²³]|lpt[0-9¹²³])(\.|$)/i;
+const DEVICES =
+  /^(con|prn|aux|nul|conin\$|conout\$|com[0-9\u00b9\u00b2\u00b3]|lpt[0-9\u00b9\u00b2\u00b3])(\.|$)/i;
 
 /**
  * Returns why a path that passed `isSafePath` is invalid on Windows, or '' if it is valid. Such a

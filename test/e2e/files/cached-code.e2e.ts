@@ -24,6 +24,14 @@ scenario(
     };
     const codeFile = (): string => globSync(`${env.XDG_CACHE_HOME}/**/command-up.js.code`)[0]!;
 
+    await step('the files of commands are ASCII, which V8 keeps in half the memory', async () => {
+      for (const name of ['run', 'status', 'up']) {
+        const source = readFileSync(join(dirname(script), `command-${name}.js`), 'utf8');
+        const others = source.match(/\P{ASCII}.{0,40}/gu) ?? [];
+        assert.deepEqual(others, [], 'Write these characters as escapes');
+      }
+    });
+
     await step('the first stop saves code that V8 accepts', async () => {
       await start();
       await stop('SIGTERM');

@@ -98,7 +98,7 @@ function prefixOf(letters: string): string {
 }
 
 /** The first component of a `listedPath`, or its end in a name that was shortened from the front. */
-const LISTED_HEAD = /(?:(?<![\w/.-])\d{6}-[0-7]{1,4}|…(?:\d{0,6}-)?[0-7]{0,4})-([du]*)\//g;
+const LISTED_HEAD = /(?:(?<![\w/.-])\d{6}-[0-7]{1,4}|\u2026(?:\d{0,6}-)?[0-7]{0,4})-([du]*)\//g;
 /** The directory that mirrors the user's, unless it is part of a longer path on the node. */
 const MIRROR_HEAD = /(?<![\w/.-])files\/_\/_\/_\//g;
 

@@ -6,9 +6,9 @@ import { scriptOf } from '../../../records/actions.ts';
 
 /** Each matches a common program's complaint, and captures the path. The first match decides. */
 const COMPLAINTS = [
-  /(?:no such file or directory|cannot find module|no rule to make target)[^'"‘`]{0,20}['"‘`]([^'"’]+)/i,
-  /(?:cannot|can't|could not|unable to) (?:open|find(?! package )|stat|access|read|cd to)(?: file| jarfile)? ['"‘]?([^\s'"’:]+)/i,
-  /([^\s'"‘’:]+)['"’]?:? (?:cannot open: )?(?:no such file|does not exist)/i,
+  /(?:no such file or directory|cannot find module|no rule to make target)[^'"\u2018`]{0,20}['"\u2018`]([^'"\u2019]+)/i,
+  /(?:cannot|can't|could not|unable to) (?:open|find(?! package )|stat|access|read|cd to)(?: file| jarfile)? ['"\u2018]?([^\s'"\u2019:]+)/i,
+  /([^\s'"\u2018\u2019:]+)['"\u2019]?:? (?:cannot open: )?(?:no such file|does not exist)/i,
   /(\.\/[^\s:]+): not found/,
 ];
 const LINE_LENGTH_MAX = 500;

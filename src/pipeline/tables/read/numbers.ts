@@ -7,9 +7,9 @@ export type DecimalMark = '.' | ',';
 export const NO_VALUE = /^(?:-*|n[./]?[ad]\.?|nan|none|null)$/i;
 
 function form(mark: DecimalMark, group: DecimalMark): RegExp {
-  const whole = String.raw`\d+|[1-9]\d{0,2}([${group} \u00a0\u202f'’])\d{3}(?:\1\d{3})*`;
+  const whole = String.raw`\d+|[1-9]\d{0,2}([${group} \u00a0\u202f'\u2019])\d{3}(?:\1\d{3})*`;
   return new RegExp(
-    String.raw`^[-+−]?(?:(?:${whole})(?:[${mark}]\d*)?|[${mark}]\d+)(?:e[-+]?\d+)?$`,
+    String.raw`^[-+\u2212]?(?:(?:${whole})(?:[${mark}]\d*)?|[${mark}]\d+)(?:e[-+]?\d+)?$`,
     'i',
   );
 }

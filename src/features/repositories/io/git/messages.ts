@@ -14,7 +14,7 @@ export function relativeTo(root: string, message: string): string {
     return whole;
   };
   return message
-    .replaceAll(/\/…([^`]*)/g, shortened)
+    .replaceAll(/\/\u2026([^`]*)/g, shortened)
     .replaceAll(prefix, '')
     .replaceAll(root, 'the repository')
     .replaceAll(path.dirname(root), '..');
