@@ -1,7 +1,7 @@
 /** Detects installed tools and their versions by running them, in parallel and once per process. */
 import { accessSync, constants } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { isAbsolute, join } from 'node:path';
+import { basename, isAbsolute, join } from 'node:path';
 import { asUser } from '../process/module-spawner.ts';
 import type { ModuleUser } from '../shared/confinement.ts';
 import { baseEnvironment, environmentOfUser } from '../shared/environment.ts';
@@ -194,6 +194,10 @@ export async function probeOutput(
   onError?: OnProbeError,
   user?: ModuleUser,
 ): Promise<{ readonly ok: boolean; readonly output: string }> {
+  // Starting a program that does not exist costs a fork of this process.
+  const path = process.env['PATH'];
+  if (basename(file) === file && path !== undefined && findTool(file, path) === undefined)
+    return { ok: false, output: '' };
   const start = invocationOf(file, args);
   const result = await runProgram({
     argv: asUser(user, [start.file, ...start.args]),
