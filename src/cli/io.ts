@@ -2,6 +2,7 @@
 import type { TerminalOutput } from '../terminal/output.ts';
 import { stderr, stdout } from '../terminal/standard-streams.ts';
 import { ignoresHangup } from './hangup.ts';
+import type { NodeProcess } from './local/spawn-node.ts';
 import type { ClientIo } from '../client/io.ts';
 import type { WarningSignal } from '../process/warning-signals.ts';
 
@@ -20,6 +21,8 @@ export interface CliIo extends ClientIo {
   readonly raise?: (signal: StopSignal) => void;
   /** Whether the process was started to outlive its terminal, for example with `nohup`. */
   readonly ignoresHangup: boolean;
+  /** Returns the process for the node of `--local`, if one has been started ahead and is unused. */
+  readonly takeNodeProcess?: (() => NodeProcess | undefined) | undefined;
 }
 
 export type StopSignal = 'SIGINT' | 'SIGTERM' | 'SIGHUP';

@@ -1,10 +1,18 @@
 /** Connects the command line to this process's streams, signals and exit code. */
-import { processIo } from './io.ts';
-import { main } from './main.ts';
+import { processIo, type CliIo } from './io.ts';
 import { WRAPPED_VARIABLE } from './reexecute.ts';
 
-/** @param onAssembled Called when a node is about to join its cluster. */
-export async function runProcess(argv: readonly string[], onAssembled?: () => void): Promise<void> {
+export interface ProcessExtras extends Pick<CliIo, 'takeNodeProcess'> {
+  /** Called when a node is about to join its cluster. */
+  readonly onAssembled?: () => void;
+}
+
+export async function runProcess(
+  argv: readonly string[],
+  { onAssembled, takeNodeProcess }: ProcessExtras,
+): Promise<void> {
+  // The private node needs nothing of the command line.
+  const { main } = await import('./main.ts');
   const isWrapped = followWrapper();
   let startsNode = false;
   let isHeard = true;
@@ -25,15 +33,16 @@ export async function runProcess(argv: readonly string[], onAssembled?: () => vo
     startsNode = true;
     return (await import('./launch-node.ts')).nodeLauncher(onAssembled);
   };
-  process.exitCode = await main({ argv, io: processIo(isWrapped), startNode });
+  const io = { ...processIo(isWrapped), takeNodeProcess };
+  process.exitCode = await main({ argv, io, startNode });
   // Exit explicitly, because keep-alive sockets or watchers could keep the process running.
   if (process.stdout.writableLength === 0 || !isHeard) process.exit();
   process.stdout.once('drain', () => process.exit());
 }
 
 /** Runs the node of `--local` until its command ends. It is here to share the built file of `up`. */
-export async function runPrivateNode(onAssembled?: () => void): Promise<void> {
-  await (await import('./local/private-node.ts')).servePrivately(onAssembled);
+export async function runPrivateNode(): Promise<void> {
+  await (await import('./local/private-node.ts')).servePrivately();
 }
 
 /**

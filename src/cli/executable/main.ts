@@ -21,6 +21,7 @@ const RESTORE_EVERY_MS = 5000;
 /** The programs that Skein starts with `process.execPath`, which is this executable. */
 const CHILD_PROGRAM =
   /[\\/]dist[\\/](?:supervisor|host|scanner|share-reader|module-helper|publisher|local-node|reproduction|package-probe)\.js$/;
+const HEAP_OPTION = /^--(?:max-old|min-semi)-space-size=/;
 
 const contentOf = (path: string): Uint8Array => new Uint8Array(getRawAsset(path));
 const { id, files } = JSON.parse(Buffer.from(contentOf('manifest.json')).toString()) as Manifest;
@@ -29,7 +30,7 @@ const hasSourceMaps = process.argv[2] === '--enable-source-maps';
 // Node.js does not read its own options here, and it is too late to set the size of the heap.
 const [first = '', ...rest] = process.argv
   .slice(hasSourceMaps ? 3 : 2)
-  .filter((argument, at) => at > 0 || !argument.startsWith('--max-old-space-size='));
+  .filter((argument, at) => at > 0 || !HEAP_OPTION.test(argument));
 if (isAbsolute(first) && CHILD_PROGRAM.test(first)) runChildProgram(first, rest);
 else runCommandLine();
 

@@ -1,17 +1,17 @@
 /** `--local`: runs a command against a private node that exists only for that command. */
-import { spawn, type ChildProcess } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { resolve } from 'node:path';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
 import { hintOf } from '../../error-hints.ts';
 import { isSkeinError, SkeinError, usageError } from '../../errors.ts';
-import { programPath } from '../../programs.ts';
 import type { Client } from '../../client/client.ts';
 import type { EndpointFlags } from '../../client/connection/endpoints.ts';
 import { newRequestKey } from '../../client/request-key.ts';
 import { clientFor } from '../client/connect.ts';
 import { line, type CliIo } from '../io.ts';
 import { prepareCacheDirectory } from './cache-directory.ts';
-import type { SaveReport, SaveRequest, StartReport } from './private-node.ts';
+import type { SaveReport, SaveRequest, StartReport, StartRequest } from './private-node.ts';
+import { spawnNode } from './spawn-node.ts';
 import type { FlagsOf, OptionRow } from '../flags.ts';
 
 export type LocalFlags = EndpointFlags &
@@ -39,28 +39,14 @@ export async function withClient<T>(
     });
   const cacheDir = flags.cacheDir === undefined ? undefined : resolve(io.cwd, flags.cacheDir);
   if (cacheDir !== undefined) prepareCacheDirectory(cacheDir);
-  // The node has its own session, so that Ctrl-C reaches only the command line.
-  const child = spawn(
-    process.execPath,
-    [programPath('local-node'), ...(cacheDir === undefined ? [] : [cacheDir])],
-    {
-      env: io.env,
-      stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
-      detached: true,
-      windowsHide: true,
-    },
-  );
-  const started = Promise.withResolvers<StartReport>();
-  const exited = Promise.withResolvers<void>();
-  const onEnd = (why: string): void => {
-    started.resolve({ code: 'API_UNREACHABLE', message: why });
-    exited.resolve();
-  };
-  child.once('message', started.resolve);
-  child.once('error', ({ message }) => onEnd(message));
-  child.once('exit', (code, signal) => onEnd(`it exited with ${signal ?? code}`));
+  const { child, ended } = io.takeNodeProcess?.() ?? spawnNode(io.env);
   try {
-    const report = await started.promise;
+    const report = await new Promise<StartReport>((done) => {
+      child.once('message', done);
+      // If the request cannot be sent, the process has ended.
+      if (child.connected) child.send({ env: io.env, cacheDir } satisfies StartRequest, () => {});
+      void ended.then((message) => done({ code: 'API_UNREACHABLE', message }));
+    });
     if ('code' in report)
       throw new SkeinError(report.code, `The node of --local did not start: ${report.message}`, {
         hint: 'It needs a writable temporary directory (TMPDIR) and the loopback interface.',
@@ -71,18 +57,18 @@ export async function withClient<T>(
       const spec = preparedRuns.get(client);
       // A run that has failed or timed out may have results too.
       if (cacheDir !== undefined && spec !== undefined)
-        warn(io, await saveCache(child, spec, exited.promise));
+        warn(io, await saveCache(child, spec, ended));
     });
   } finally {
     if (child.connected) child.disconnect();
-    await exited.promise;
+    await ended;
   }
 }
 
 function saveCache(
   child: ChildProcess,
   { modules }: RunSpec,
-  exited: Promise<void>,
+  ended: Promise<string>,
 ): Promise<SaveReport> {
   const usingSecrets = modules.flatMap(({ name, secrets = [] }) =>
     secrets.length > 0 ? [name] : [],
@@ -91,7 +77,7 @@ function saveCache(
   return new Promise((done) => {
     child.once('message', done);
     child.send({ usingSecrets } satisfies SaveRequest, (error) => error && done(lost));
-    void exited.then(() => done(lost));
+    void ended.then(() => done(lost));
   });
 }
 

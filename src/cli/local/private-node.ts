@@ -4,15 +4,13 @@
  */
 import { randomBytes } from 'node:crypto';
 import { chmodSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import module from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { setFlagsFromString } from 'node:v8';
 import { isSkeinError, type ErrorCode } from '../../errors.ts';
 import type { BackupSource } from '../../io/backup/create.ts';
 import { markDataAsDisposable } from '../../io/disk/durability.ts';
-import { hasTunableGc, tuneGcForBuffers } from '../../io/gc-tuning.ts';
+import { optimiseLater, tuneGcForBuffers } from '../../io/gc-tuning.ts';
 import { CLUSTER_KEY_BYTES, formatKey } from '../../io/key/cluster-key.ts';
 import { createSolitaryTransport } from '../../io/libp2p/solitary-transport.ts';
 import { startNode } from '../../start/start.ts';
@@ -20,7 +18,14 @@ import { resolveOptions, type NodeOptions } from '../../options.ts';
 import { definitions } from '../../options/definitions.ts';
 import { ignoreWarningSignals } from '../../process/warning-signals.ts';
 
-/** The only message that the command line sends. It requests that the cached results be saved. */
+/** The first message that the command line sends. */
+export interface StartRequest {
+  /** The command's environment variables, which add to those of this process. */
+  readonly env: NodeJS.ProcessEnv;
+  readonly cacheDir: string | undefined;
+}
+
+/** The only other message. It requests that the cached results be saved. */
 export interface SaveRequest {
   /** The names of the run's modules that have secrets. */
   readonly usingSecrets: readonly string[];
@@ -38,30 +43,33 @@ export type StartReport =
 
 /** The process exits after this long even if the node has not stopped. */
 const STOP_MS_MAX = 20_000;
-/** The calls after which each compiler of V8 optimises a function, about ten times the default. */
-const CALLS_BEFORE_OPTIMISING = { maglev: 5000, turbofan: 30_000 };
+/** The collector's tuning starts with full collections, which a shorter command would not repay. */
+const TUNE_GC_AFTER_MS = 1000;
 
-/** @param onAssembled Called when the node has run most of its start-up code. */
-export async function servePrivately(onAssembled?: () => void): Promise<void> {
+export async function servePrivately(): Promise<void> {
   try {
-    await serve(onAssembled);
+    await serve();
   } catch (error) {
     const code = isSkeinError(error) ? error.code : 'DISK_FAILED';
     await report({ code, message: (error as Error).message });
+    process.exitCode = 1;
   }
 }
 
-async function serve(onAssembled?: () => void): Promise<void> {
+async function serve(): Promise<void> {
   ignoreWarningSignals();
-  const released = new Promise<void>((resolve) => {
-    if (process.connected) process.once('disconnect', resolve);
-    else resolve();
-    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, resolve);
+  const released = new Promise<undefined>((resolve) => {
+    const release = (): void => resolve(undefined);
+    if (process.connected) process.once('disconnect', release);
+    else release();
+    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, release);
   });
+  const requested = new Promise<StartRequest>((resolve) => process.once('message', resolve));
+  const { env, cacheDir } = (await Promise.race([released, requested])) ?? process.exit(1);
+  Object.assign(process.env, env);
   const dataDir = mkdtempSync(join(tmpdir(), 'skein-local-'));
   process.once('exit', () => remove(dataDir));
   markDataAsDisposable();
-  const cacheDir = process.argv[2];
   const warning = cacheDir && (await (await savedResults()).loadResults(cacheDir, dataDir));
   const saving = new AbortController();
   let saved: Promise<unknown> | undefined;
@@ -74,10 +82,7 @@ async function serve(onAssembled?: () => void): Promise<void> {
         process.once('message', (request: SaveRequest) => {
           saved = save(cacheDir, source, request, saving.signal);
         });
-      onAssembled?.();
-      module.flushCompileCache();
-      // These change V8 flags. Code that is saved afterwards would be rejected at the next start.
-      tuneGcForBuffers();
+      setTimeout(tuneGcForBuffers, TUNE_GC_AFTER_MS).unref();
       optimiseLater();
     },
   });
@@ -100,14 +105,6 @@ async function save(
 ): Promise<void> {
   const { saveResults } = await savedResults();
   await report({ warning: await saveResults(cacheDir, source, usingSecrets, signal) });
-}
-
-/** The node usually exits before the optimised code of a lukewarm function has repaid its cost. */
-function optimiseLater(): void {
-  // Other versions of V8 may reject these flags too.
-  if (!hasTunableGc) return;
-  for (const [compiler, calls] of Object.entries(CALLS_BEFORE_OPTIMISING))
-    setFlagsFromString(`--invocation-count-for-${compiler}=${calls}`);
 }
 
 function report(message: StartReport | SaveReport): Promise<unknown> {

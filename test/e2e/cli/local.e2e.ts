@@ -44,7 +44,7 @@ scenario('--local', { size: 1 }, async (cluster, step) => {
           `env -u NODE_COMPILE_CACHE XDG_CACHE_HOME=${cache} skein exec --local --shell 'test -z "$NODE_COMPILE_CACHE"'`,
         );
         assert.equal(code, 0, stderr);
-        return statSync(globSync(`${cache}/**/command-up.js.code`)[0]!).ino;
+        return statSync(globSync(`${cache}/**/local-node.js.code`)[0]!).ino;
       };
       assert.equal(await savedInode(), await savedInode());
       assert.equal(globSync(`${cache}/**/command-exec.js.code`).length, 1);
