@@ -93,6 +93,10 @@ import type { ShareMessage } from '../protocol/blobs/blob-codec.ts';
 import { soleVoterMs } from './fencing/sole-voter.ts';
 import type { Preloaded } from './member/preload.ts';
 
+/** The bounds on the time between two ticks of a busy node. */
+const TICK_MS_MIN = 10;
+const TICK_MS_MAX = 250;
+
 /** How long a client's write is retried before its outcome is reported as unknown. */
 const WRITE_TIMEOUT_MS = 30_000;
 
@@ -622,9 +626,16 @@ export class NodeRuntime {
     this.#room.start();
     this.beacons.start();
     this.context.every(
-      () => this.context.checkIntervalMs(Math.min(250, this.context.timing.electionMs / 2)),
+      () => this.#tickMs(),
       () => this.#tick(),
     );
+  }
+
+  #tickMs(): number {
+    const { electionMs, seekMs } = this.context.timing;
+    const usualMs = this.context.checkIntervalMs(Math.min(TICK_MS_MAX, electionMs / 2));
+    // A node that expects no others would spend nearly all of its search waiting for a tick.
+    return this.cell === '' ? Math.min(usualMs, Math.max(seekMs, TICK_MS_MIN)) : usualMs;
   }
 
   /** Stops immediately, without notifying other nodes. */

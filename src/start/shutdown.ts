@@ -43,10 +43,10 @@ export function stopper(
   return async (mode) => {
     if (asked === undefined || (asked === 'drain' && mode === 'now')) {
       asked = mode;
-      parts.runtime.leave(
-        mode === 'now',
-        () => void closeAll(parts).then(() => exited({ code: 0 })),
-      );
+      const close = (): void => void closeAll(parts).then(() => exited({ code: 0 }));
+      // A private node has nobody to notify, and needs to leave only to end its modules.
+      if (parts.basis.extras.isPrivate === true && parts.runtime.worker.idle) close();
+      else parts.runtime.leave(mode === 'now', close);
     }
     await closed;
   };

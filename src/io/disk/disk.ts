@@ -53,6 +53,7 @@ export class DirectoryDisk implements Disk {
 
   /** Uses fdatasync, which makes the content and length durable but skips the timestamps. */
   sync(name: string, done: DiskDone): void {
+    if (!needsSyncs()) return void setImmediate(this.#tracked(done));
     this.#handles.use(name, false, this.#tracked(done), (fd, end) =>
       fs.fdatasync(fd, (error) => end(error ?? this.#deleted(name, fd))),
     );
@@ -99,6 +100,7 @@ export class DirectoryDisk implements Disk {
 
   syncFolder(done: DiskDone): void {
     const end = this.#tracked(done);
+    if (!needsSyncs()) return void setImmediate(end);
     fs.open(this.path, 'r', (openError, fd) => {
       if (openError !== null) {
         end(openError);

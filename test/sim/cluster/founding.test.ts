@@ -225,6 +225,21 @@ test('a node stops waiting for incompatible nodes once they are gone', () => {
   assert.ok(cluster.runUntil(() => cluster.leader() === second, 10 * 60_000, 1000));
 });
 
+test('a search that is shorter than a tick ends on time', () => {
+  const cluster = new Cluster({
+    seed: 'short-search',
+    nodes: 1,
+    network: WIRED,
+    timing: { ...timingProfiles.default, seekMs: 1, seekStepMs: 1 },
+    diskMeanMs: 1,
+    slots: 1,
+    takeover: 'never',
+  });
+  cluster.bootNode(cluster.nodes[0]!);
+  cluster.run(100);
+  assert.equal(cluster.leader(), cluster.nodes[0]);
+});
+
 test("starting peer discovery early shortens a node's search for an existing cell", () => {
   const { seekMs } = timingProfiles.default;
   for (const [headStartMs, expectedMs] of [
