@@ -13,8 +13,9 @@ export function executorFileStore(
   { crossesMounts = false } = {},
 ): BlobFileStore {
   return {
-    reuse({ cid }) {
-      const isHere = store.isVerified(cid) && store.isDurable(cid);
+    reuse({ cid }, syncTime = 'now') {
+      const isHere =
+        store.isVerified(cid) && (syncTime === 'now' ? store.isDurable(cid) : store.has(cid));
       if (isHere) store.onReused(cid);
       return isHere;
     },

@@ -46,13 +46,17 @@ const EMPTY_LIST: Named = {
   cid: cidOf('raw', hash('sha256', EMPTY_LIST_BYTES, 'buffer')),
   size: EMPTY_LIST_BYTES.byteLength,
 };
+const NO_FILES: FilesRef = { kind: 'tree', cid: EMPTY_LIST.cid, name: '', size: 0, count: 0 };
 
 /** The executor's view of the local blob store. */
 export interface BlobFileStore {
   /** Returns the absolute path of a local blob. */
   pathOf(cid: Cid): string;
-  /** Marks a blob as just stored, and returns true, if it is already synced to this node's disk. */
-  reuse?(blob: Named): boolean;
+  /**
+   * Marks a blob as just stored, and returns true, if it is already on this node's disk.
+   * @param syncTime With `later`, it need not be synced yet.
+   */
+  reuse?(blob: Named, syncTime?: SyncTime): boolean;
   /**
    * Moves files into the store, and returns their blobs in the same order.
    * @throws SkeinError BLOB_…
@@ -239,16 +243,20 @@ export function emptyOutputs(
   outputs: readonly ResolvedOutput[],
   shelf: BlobFileStore,
 ): Record<string, FilesRef> | undefined {
-  if (shelf.reuse?.(EMPTY_LIST) !== true) return undefined;
-  const ref: FilesRef = { kind: 'tree', cid: EMPTY_LIST.cid, name: '', size: 0, count: 0 };
-  return Object.fromEntries(outputs.map(({ name }) => [name, ref]));
+  if (!hasEmptyList(shelf)) return undefined;
+  return Object.fromEntries(outputs.map(({ name }) => [name, NO_FILES]));
+}
+
+/** Only a success has outputs without files, so the worker syncs the list if that is needed. */
+function hasEmptyList(shelf: BlobFileStore): boolean {
+  return shelf.reuse?.(EMPTY_LIST, 'later') === true;
 }
 
 /** The worker syncs the artifacts of a success, while it copies them to another node. */
 function syncingLater(shelf: BlobFileStore, kind: BlobKind): BlobFileStore {
   return {
     pathOf: (cid) => shelf.pathOf(cid),
-    reuse: (blob) => shelf.reuse?.(blob) === true,
+    reuse: (blob, syncTime) => shelf.reuse?.(blob, syncTime) === true,
     takeFiles: (files) => shelf.takeFiles(files, 'later', kind),
     takeBytes: (bytes) => shelf.takeBytes(bytes, 'later', kind),
   };
@@ -371,6 +379,7 @@ async function refOf(
   blobOf: ReadonlyMap<string, Named>,
   shelf: BlobFileStore,
 ): Promise<FilesRef> {
+  if (files.length === 0 && hasEmptyList(shelf)) return NO_FILES;
   const list = files
     .filter((file) => !isFolder(file))
     .map(({ path: where, taken, executable, marks, link }): BlobFile => ({

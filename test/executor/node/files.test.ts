@@ -747,23 +747,22 @@ test(
   },
 );
 
-test('missing optional outputs store the empty file list only until it is synced', async (t) => {
+test('missing optional outputs store the empty file list only once', async (t) => {
   let stores = 0;
-  const counting = (): Lab => {
-    const made: Lab = lab(t, {
-      takeBytes: (bytes) => {
-        stores++;
-        return executorFileStore(made.store).takeBytes(bytes);
-      },
-    });
-    return made;
-  };
+  const { execute, store }: Lab = lab(t, {
+    takeBytes: (...given) => {
+      stores++;
+      return executorFileStore(store).takeBytes(...given);
+    },
+  });
   const outputs = ['a', 'b'].map((name) => ({ name, pattern: name, optional: true }));
-  const stored = await counting().execute('true', { outputs });
-  assert.deepEqual([stored.files?.['a']?.count, stores], [0, 2]);
-  const { execute, store } = counting();
-  await importFile(store, Readable.from([encodeTree([])]));
-  assert.deepEqual([(await execute('true', { outputs })).files, stores], [stored.files, 2]);
+  const stored = await execute('true', { outputs });
+  assert.deepEqual([stored.files?.['a']?.count, stores], [0, 1]);
+  assert.deepEqual(
+    readFileSync(store.pathOf(stored.files!['a']!.cid)),
+    Buffer.from(encodeTree([])),
+  );
+  assert.deepEqual((await execute('true', { outputs })).files, stored.files);
   const { files } = await execute('echo > a', { outputs });
-  assert.deepEqual([files?.['a']?.kind, files?.['b']], ['file', stored.files?.['b']]);
+  assert.deepEqual([files?.['a']?.kind, files?.['b'], stores], ['file', stored.files?.['b'], 1]);
 });
