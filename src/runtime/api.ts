@@ -35,6 +35,7 @@ import type {
   RowOptions,
   SubmitAnswer,
   ReadOptions,
+  ModuleReadOptions,
 } from './api/requests.ts';
 import type { RunEvent, ClusterEvent } from './api/events.ts';
 import type {
@@ -171,7 +172,7 @@ export interface NodeApi {
    * Returns one module of a run.
    * @param module A module name or a unique prefix.
    */
-  moduleOf(run: string, module: string, options?: ReadOptions): Promise<ModuleView>;
+  moduleOf(run: string, module: string, options?: ModuleReadOptions): Promise<ModuleView>;
   /**
    * Returns the activity of the last ten minutes: the executions on each node, and which node was
    * leader when.

@@ -60,7 +60,7 @@ export const fileOperations = [
       const { module: wanted, layout, suffix } = query;
       const run = await api.run(params.run, { partial: true });
       const modules = await selectModules(run, wanted, async (name) =>
-        api.moduleOf(run.runId, name, { partial: true }),
+        api.moduleOf(run.runId, name, { partial: true, skipsAdvice: true }),
       );
       // A single root directory keeps the extracted files together.
       const root = `${safeDirectoryName(run.name)}-${run.shortId}`;

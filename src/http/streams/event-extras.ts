@@ -68,7 +68,7 @@ async function moduleOfEvent(
   // The run may have been dropped since the event, or the module may be running again. The event
   // is then sent as it is.
   const module = await api
-    .moduleOf(event.runId, event.module, { partial: results })
+    .moduleOf(event.runId, event.module, { partial: results, skipsAdvice: true })
     .catch(() => undefined);
   return module?.phase === event.phase ? module : undefined;
 }

@@ -108,3 +108,11 @@ export interface ReadOptions {
   readonly partial?: boolean;
   readonly signal?: AbortSignal;
 }
+
+export interface ModuleReadOptions extends ReadOptions {
+  /**
+   * Whether `requiresAdvice` may be left out. For an item, it takes a pass over the whole `foreach`.
+   * @default false
+   */
+  readonly skipsAdvice?: boolean;
+}

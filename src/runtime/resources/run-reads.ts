@@ -97,7 +97,8 @@ export function runReadsApi(client: ClusterClient, runtime: NodeRuntime) {
     },
 
     async moduleOf(run, module, options = {}) {
-      const view = await client.read('module', { run, module }, options);
+      const { skipsAdvice = false } = options;
+      const view = await client.read('module', { run, module, skipsAdvice }, options);
       if (options.partial !== true) requireValues([view]);
       return view;
     },

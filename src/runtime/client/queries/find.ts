@@ -12,7 +12,7 @@ import { commaList } from '../../../core/text/list.ts';
 import { SkeinError } from '../../../errors.ts';
 import { NAMES_LISTED_MAX } from '../../limits.ts';
 import { moduleByName } from '../../../core/cell/state/names/module-index.ts';
-import { type Query, fields, query, text, unchecked } from './query.ts';
+import { type Query, type QueryTools, fields, query, text, unchecked } from './query.ts';
 import { findRunOrJob, viewOfJob } from '../../../core/cell/job-views/view.ts';
 import { viewOfCancelledJob } from '../../../core/cell/job-views/cancelled-job.ts';
 
@@ -23,12 +23,27 @@ export function runQuery<Result>(answer: Query<RunRecord, Result>['answer']) {
   );
 }
 
+interface ModuleArgument {
+  readonly run: string;
+  readonly module: string;
+  /** A node of 0.7.0 ignores it. */
+  readonly skipsAdvice?: boolean;
+}
+
 /** Declares a query whose argument is a run and one of its modules. */
-export function moduleQuery<Result>(answer: Query<ModuleRecord, Result>['answer']) {
-  return query(fields({ run: text, module: text }), (state, names, tools) =>
-    withRun(state, names.run, (run) => {
-      const module = findModule(run, names.module);
-      return module instanceof SkeinError ? module : answer(state, module, tools);
+export function moduleQuery<Result>(
+  answer: (
+    state: CellState,
+    module: ModuleRecord,
+    tools: QueryTools,
+    argument: ModuleArgument,
+  ) => Result,
+) {
+  const check = fields<Omit<ModuleArgument, 'skipsAdvice'>>({ run: text, module: text });
+  return query<ModuleArgument, Result | SkeinError>(check, (state, argument, tools) =>
+    withRun(state, argument.run, (run) => {
+      const module = findModule(run, argument.module);
+      return module instanceof SkeinError ? module : answer(state, module, tools, argument);
     }),
   );
 }

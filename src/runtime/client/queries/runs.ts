@@ -131,10 +131,10 @@ export const runQueries = {
   hasRequestKey: query(fields({ key: text }), (state, { key }) => state.requests.has(key)),
   runBlobs: runQuery((_, run) => [...new Set(Array.from(blobRefs(run), ({ cid }) => cid))]),
   modulePositions: query(fields({ run: text, modules: listOf(text) }), modulePositions),
-  module: moduleQuery(function* (state, module, { context, packs, slice }) {
+  module: moduleQuery(function* (state, module, { context, packs, slice }, { skipsAdvice }) {
     const whole = readableModule(module, packs);
     if (whole instanceof SkeinError) return whole;
-    const advice = adviceField(module);
+    const advice = skipsAdvice === true ? {} : adviceField(module);
     const values = whole.outcome?.values ?? {};
     // The state may change while large values are written, so the view is built from a copy.
     const shown = hasOpaque(values) ? filledModule(whole, packs) : whole;
