@@ -38,7 +38,9 @@ export const outputsHook: HookFactory = (head, id, { folder, onRemark }) => {
   const hook: Hook = {
     async afterExit({ work }, succeeded) {
       if (!succeeded && outputsOnFailure !== true) return undefined;
-      if (outputs.every(({ optional }) => optional) && isEmptyDirectory(work)) return undefined;
+      // A program runs in a subdirectory, so its working directory is hardly ever empty.
+      const mayBeEmpty = program === undefined && outputs.every(({ optional }) => optional);
+      if (mayBeEmpty && isEmptyDirectory(work)) return undefined;
       const files = await collectOutputs(work, outputs, path.join(folder, `t${id}`), {
         isWhole: succeeded,
         skipsInvalid: !succeeded && program !== undefined,

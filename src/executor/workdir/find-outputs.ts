@@ -12,6 +12,7 @@ import { FILES_COUNT_MAX } from '../../core/cell/spec/limits.ts';
 import { parentsOf } from '../../core/cell/spec/shares/publishing.ts';
 import type { FileMarks } from '../../core/cell/spec/types.ts';
 import { escapePattern } from '../../core/patterns/pattern.ts';
+import { tryOr } from '../../errors.ts';
 import {
   descends,
   dotGlobMatcher,
@@ -64,6 +65,9 @@ export interface FoundOutput {
  * brackets.
  */
 const SIGNS = /[[\](]/g;
+/** A pattern that matches only the entry of that name. */
+const PLAIN_NAME = /^\w[\w.-]*$/;
+const NO_OUTPUT: FoundOutput = { files: new Map(), folders: new Map() };
 
 /**
  * Returns the normalised path that a pattern names literally, or '' for the working directory
@@ -145,6 +149,7 @@ export class OutputFinder {
     const found = new Findings(output, isItems);
     const named = namedPath(pattern, pieces);
     const there = named === undefined ? undefined : this.#kindOf(named);
+    if (isOptional && there === undefined && this.#isCertainlyMissing(pattern)) return NO_OUTPUT;
     try {
       if (named === undefined || there === undefined) {
         const skipped = isItems ? new SkippedDirectories(this.#search, pattern) : undefined;
@@ -158,7 +163,7 @@ export class OutputFinder {
     }
     const ended = found.end(this.#skipsInvalid);
     if (found.hasFiles) return ended;
-    if (isOptional) return { files: new Map(), folders: new Map() };
+    if (isOptional) return NO_OUTPUT;
     const none = new Set<string>();
     const notice =
       (await this.directoryNotice(output, none)) || (await this.hiddenNotice(output, none));
@@ -183,6 +188,12 @@ export class OutputFinder {
   /** Like `hiddenNotice`, but names the matching directories whose files are missing. */
   async directoryNotice(output: string, kept: ReadonlySet<string>): Promise<string> {
     return (await this.#skipped.get(output)?.notice(kept)) ?? '';
+  }
+
+  /** A search for a plain name would only look it up again, on the thread pool. */
+  #isCertainlyMissing(pattern: string): boolean {
+    const look = () => lstatSync(this.#absolute(pattern), { throwIfNoEntry: false });
+    return PLAIN_NAME.test(pattern) && tryOr(() => look() === undefined, false);
   }
 
   /** Returns a hint that names an existing file differing only in case or by a typo, or ''. */
