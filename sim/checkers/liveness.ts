@@ -92,11 +92,14 @@ export class LivenessChecker {
 
   /**
    * L1, first half: within three election timeouts plus 1 s, a leader has committed its Noop and is
-   * in contact with a quorum.
+   * in contact with a quorum. No voter has a higher term, which would depose it once they connect.
    */
   #leaderAppears(): boolean {
     const bound = this.#settleMs + this.#pace * (3 * this.#cluster.init.timing.electionMs + 1000);
-    const done = (): boolean => this.leader()?.replica?.mayPlan() === true;
+    const done = (): boolean => {
+      const leader = this.leader()?.replica;
+      return leader?.mayPlan() === true && !this.#isOutranked(leader);
+    };
     return (
       this.#cluster.runUntil(done, bound) ||
       this.#fail('L1', `no leader with a quorum after ${Math.round(bound)} ms`)
@@ -126,6 +129,15 @@ export class LivenessChecker {
         'L3',
         `sessions of dead nodes are still open after ${Math.round(bound)} ms: ${held().join()}`,
       )
+    );
+  }
+
+  #isOutranked({ cell, config, raft }: NonNullable<SimNode['replica']>): boolean {
+    return this.#core.nodes.some(
+      ({ replica }) =>
+        replica?.cell === cell &&
+        config.voters.includes(replica.self) &&
+        replica.raft.term > raft.term,
     );
   }
 
