@@ -23,7 +23,7 @@ export function runQuery<Result>(answer: Query<RunRecord, Result>['answer']) {
   );
 }
 
-interface ModuleArgument {
+export interface ModuleArgument {
   readonly run: string;
   readonly module: string;
   /** A node of 0.7.0 ignores it. */
