@@ -34,7 +34,7 @@ import { lastPassedOf } from '../expressions/git-values.ts';
 import { hasMergeBase, withAffectedBase } from './affected-base.ts';
 import { recordedGit } from './contexts/recorded-git.ts';
 import type { BaseBranches } from '../git/base-branches.ts';
-import { GitReader } from '../git/reader.ts';
+import { GitReader, type SharedGitFacts } from '../git/reader.ts';
 import type { Checkout } from '../git/remote-checkout.ts';
 import { withComputedDefaults } from './params/computed-defaults.ts';
 import { refuseCachedNodeName } from './cache/cached-node-name.ts';
@@ -106,6 +106,8 @@ export interface CompileOptions extends FileOptions, GitContextOptions {
   readonly bundles?: SentFiles['bundles'];
   /** Lets the tasks of one file, which are compiled one by one, share its bundle. */
   readonly taskBundles?: Map<string, Bundle>;
+  /** Lets them share the facts of their checkout too. */
+  readonly sharedGit?: SharedGitFacts;
   /**
    * The trigger of the run that is repeated, or `deferred` for a run that is registered as one.
    * @default that of `beside`, or else none
@@ -174,12 +176,13 @@ export async function compileRun(
 /** @param checkout The checkout into which the remote `source` was fetched. */
 export function gitReaderOf(
   { origin }: Pipeline,
-  { git, readGitDetail, beside, out, onDoubt }: CompileOptions,
+  { git, readGitDetail, sharedGit, beside, out, onDoubt }: CompileOptions,
   checkout?: Checkout,
 ): GitReader {
   return new GitReader({
     directory: origin.directory,
     known: checkout?.git ?? git ?? beside?.git,
+    shared: sharedGit,
     readDetail: checkout?.readDetail ?? readGitDetail,
     out,
     warn: onDoubt,

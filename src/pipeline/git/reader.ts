@@ -1,4 +1,5 @@
 /** Finds the git facts of one submission. Each is read at most once, and only if it is needed. */
+import { getOrCreate } from '../../core/lib/collections/get-or-create.ts';
 import { GIT_MESSAGE_LENGTH_MAX } from '../../records/limits.ts';
 import type { GitFacts } from '../../records/run.ts';
 import { localDefaultBranch } from './base-branches.ts';
@@ -6,11 +7,15 @@ import { localDetails, type ReadDetail } from './details.ts';
 import { readGitFacts } from './facts.ts';
 import { gitDetails, LAST_PASSED, type GitDetail } from '../expressions/git-values.ts';
 
+/** The facts of checkouts by directory, which several submissions share. New ones are added. */
+export type SharedGitFacts = Map<string, Promise<GitFacts | undefined>>;
+
 export interface GitReaderInit {
   /** The directory of the pipeline file, or null if it has none. */
   readonly directory: string | null;
   /** The facts that are known already. The directory is then not examined. */
   readonly known: GitFacts | undefined;
+  readonly shared?: SharedGitFacts | undefined;
   /** Reads the details that `known` lacks. */
   readonly readDetail: ReadDetail | undefined;
   /** The directory for downloaded artifacts. */
@@ -42,10 +47,10 @@ export class GitReader {
    * @throws GitFailure
    */
   async read(names: ReadonlySet<string>): Promise<GitFacts | undefined> {
-    const { directory, out, warn } = this.#init;
+    const { directory, out, warn, shared = new Map() as SharedGitFacts } = this.#init;
     this.hasReadLastPassed ||= names.has(LAST_PASSED);
     if (this.#facts === undefined && directory !== null) {
-      this.#facts = await readGitFacts(directory, out);
+      this.#facts = await getOrCreate(shared, directory, () => readGitFacts(directory, out));
       this.#readDetail = localDetails(directory);
     }
     if (this.#facts === undefined || this.#readDetail === undefined) return this.#facts;

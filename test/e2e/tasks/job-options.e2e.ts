@@ -344,3 +344,24 @@ scenario(
     assert.equal(count('<'), BUSY_JOBS - cancelled);
   },
 );
+
+scenario('a deployment reads its checkout once for all tasks', { size: 1 }, async (cluster) => {
+  const node = await cluster.leader();
+  const gitCallsFor = async (count: number): Promise<number> => {
+    const directory = cluster.newDirectory();
+    const [file, trace] = [join(directory, 'jobs.ts'), join(cluster.newDirectory(), 'trace')];
+    assert.equal(spawnSync('git', ['init', '-q', directory]).status, 0);
+    const tasks = Array.from(
+      { length: count },
+      (_, at) => `export const t${at} = task('t-${count}-${at}', { fn: () => ${at} });`,
+    );
+    const head = `import { defineTasks } from 'skein/tasks';\nconst task = defineTasks(import.meta.filename);`;
+    writeFileSync(file, [head, ...tasks].join('\n'));
+    const args = ['trigger', 'add', file, '--all', '--data-dir', node.dataDir];
+    const added = await runCli(cluster, args, { GIT_TRACE: trace });
+    assert.equal(added.code, 0, added.stderr);
+    assert.equal(added.stdout.match(/^Added/gm)?.length, count, added.stdout);
+    return readFileSync(trace, 'utf8').split('built-in: git').length - 1;
+  };
+  assert.equal(await gitCallsFor(10), await gitCallsFor(1));
+});

@@ -9,20 +9,23 @@ import { oneLine } from '../../../cli/output/format.ts';
 import { unplaceableWarnings } from '../../../cli/output/unplaceable-lines.ts';
 import { givenParams } from '../../../cli/params.ts';
 import { TRIGGER_PATH_LENGTH_MAX } from '../../../core/cell/spec/limits.ts';
+import { getOrCreate } from '../../../core/lib/collections/get-or-create.ts';
 import { usageError } from '../../../errors.ts';
 import { runWarnings } from '../../../pipeline/check/warnings.ts';
 import { compileRegistration, type Registration } from '../../../pipeline/compile/registration.ts';
 import { checkTriggerName } from '../../../pipeline/compile/trigger-name.ts';
 import { exportedTasks, parseTaskPath } from '../../../pipeline/exported-tasks.ts';
 import type { Bundle } from '../../../pipeline/files/bundles/bundler-output.ts';
+import type { SharedGitFacts } from '../../../pipeline/git/reader.ts';
 import { loadPipeline } from '../../../pipeline/load.ts';
 import type { Pipeline } from '../../../pipeline/model.ts';
-import type { TriggerJson } from '../http/trigger-views.ts';
+import type { TriggerJson, TriggerSummaryJson } from '../http/trigger-views.ts';
 import { CopiedFiles, type AddFlags } from './copied-files.ts';
 import { reviewRegistration } from './review-registration.ts';
 import {
   changeNotes,
   keptFileNotes,
+  listTriggers,
   nameTaken,
   olderJobNotes,
   otherProject,
@@ -48,6 +51,19 @@ interface Prepared {
   /** The marks of the file's project. A pipeline from standard input has none. */
   readonly project: string[] | undefined;
   readonly copied: CopiedFiles;
+}
+
+/** What the tasks of one deployment find out only once. */
+interface Shared {
+  readonly taskBundles: Map<string, Bundle>;
+  readonly sharedGit: SharedGitFacts;
+  /** The marks of projects, by the path of a file. */
+  readonly projects: Map<string, Promise<string[]>>;
+  triggers?: Promise<readonly TriggerSummaryJson[]>;
+}
+
+function nothingShared(): Shared {
+  return { taskBundles: new Map(), sharedGit: new Map(), projects: new Map() };
 }
 
 export async function addFile(session: AddSession, file: string): Promise<TriggerJson[]> {
@@ -76,9 +92,9 @@ export async function addAllTasks(session: AddSession, file: string): Promise<Tr
   const all: Prepared[] = [];
   const tasks = await exportedTasks(resolve(io.cwd, file));
   for (const { unusedOn } of tasks) if (unusedOn !== undefined) refuseFile(file, unusedOn);
-  const taskBundles = new Map<string, Bundle>();
+  const shared = nothingShared();
   for (const { pipeline } of tasks)
-    all.push(await prepare(session, await loadPipeline(pipeline), file, taskBundles));
+    all.push(await prepare(session, await loadPipeline(pipeline), file, shared));
   // New tasks go first, because the new code of the others may start them.
   all.sort((a, b) => Number(a.before !== undefined) - Number(b.before !== undefined));
   const triggers: TriggerJson[] = [];
@@ -114,15 +130,18 @@ async function prepare(
   { io, client, flags }: AddSession,
   pipeline: Pipeline,
   file: string,
-  taskBundles = new Map<string, Bundle>(),
+  shared = nothingShared(),
 ): Promise<Prepared> {
+  const { taskBundles, sharedGit, projects } = shared;
   const { name = pipeline.name, id } = flags;
   checkTriggerName(name);
   const typed = await givenParams(flags, io);
-  const before = await triggerBefore(client, name, id);
+  shared.triggers ??= listTriggers(client);
+  const before = await triggerBefore(client, name, id, shared.triggers);
   if (before?.on.repository && flags.name === undefined) throw nameTaken(before);
   const path = resolve(io.cwd, pipeline.origin.file);
-  const project = file === '-' ? undefined : await projectOf(path);
+  const project =
+    file === '-' ? undefined : await getOrCreate(projects, path, () => projectOf(path));
   const isForeign = before && project && (await isOtherProject(before, project));
   if (isForeign && flags.name === undefined) throw otherProject(before, flags.all === true);
   const kept =
@@ -136,6 +155,7 @@ async function prepare(
       place: copied.watching(place),
       directory: io.cwd,
       taskBundles,
+      sharedGit,
       onSource: (progress) => meter.source(progress),
       onDoubt: (doubt) => void doubts.push(doubt),
     }),

@@ -9,19 +9,24 @@ import { pluralize } from '../../../core/text/count.ts';
 import { formatList } from '../../../core/text/list.ts';
 import { repositoryFacts } from '../../../core/text/repository.ts';
 import { usageError, type SkeinError } from '../../../errors.ts';
-import type { TriggerJson } from '../http/trigger-views.ts';
+import type { TriggerJson, TriggerSummaryJson } from '../http/trigger-views.ts';
 import type { Client } from '../../../client/client.ts';
 import { oneLine, shortLine } from '../../../cli/output/format.ts';
 
 const VALUE_WIDTH = 60;
+
+export async function listTriggers(client: Client): Promise<readonly TriggerSummaryJson[]> {
+  return (await client.call('GET /api/v1/triggers')).triggers;
+}
 
 /** Returns the trigger that adding this name would replace. */
 export async function triggerBefore(
   client: Client,
   name: string,
   id: string | undefined,
+  listed = listTriggers(client),
 ): Promise<TriggerJson | undefined> {
-  const { triggers } = await client.call('GET /api/v1/triggers');
+  const triggers = await listed;
   const existing = triggers.find((one) => one.name === name && (id ?? one.id) === one.id);
   return existing && client.call('GET /api/v1/triggers/{trigger}', { trigger: existing.id });
 }
