@@ -311,11 +311,14 @@ export const HAND_OVER_NOW_MS = 5000;
 export const TEMPORARY_HAND_OVER_MS = 15 * 60_000;
 /** The maximum number of new checkpoints that are copied at once, before they are recorded. */
 export const CHECKPOINT_COPIES_MAX = 64;
-/** The maximum number of submitted files, logs and checkpoints of live runs that are copied at once. */
+/**
+ * The maximum number of new submitted files, logs and checkpoints of live runs that are copied at
+ * once. As many again may be those that an audit has found.
+ */
 export const LIVE_COPIES_MAX = 64;
 /** The maximum number of those that wait for their turn. An audit finds any others. */
 export const LIVE_QUEUE_MAX = 10_000;
-/** The delay before the audit that follows a failed copy for a live run. */
+/** The delay before the audit that follows a failed copy for a live run. It doubles while they fail. */
 export const LIVE_RETRY_MS = 30_000;
 /** Responses smaller than this are too short to measure the download rate. */
 export const RATE_RESPONSE_BYTES_MIN = 256 * 1024;

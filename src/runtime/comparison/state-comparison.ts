@@ -144,7 +144,7 @@ export class StateComparison implements Duty {
   /**
    * Requests the digests at an index that lies far enough ahead for the request to arrive first. If
    * the log slows down before it gets there, a nearer index replaces it. The distance at least
-   * halves each time, and no member does any work for an index that it does not reach.
+   * halves each time, and no member captures its state for an index that it does not reach.
    */
   *#requestDigests(): Flow<number> {
     const { raft, cell } = this.#replica;

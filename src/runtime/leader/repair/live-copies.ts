@@ -4,6 +4,7 @@
  * files. It makes one attempt for each blob, and relies on audits to report what is still missing.
  */
 import type { BlobRef } from '../../../core/cell/spec/files/files.ts';
+import { HOLDERS_MAX } from '../../../core/cell/spec/limits.ts';
 import { SUBMITTED, type BlobRoot } from '../../../core/cell/state/files/blob-refs.ts';
 import type { CellState, RunRecord } from '../../../core/cell/state/state.ts';
 import type { NodeId, RunNumber } from '../../../core/lib/ids.ts';
@@ -42,11 +43,21 @@ interface Wanted {
   readonly bytes: number;
 }
 
+interface Lane {
+  /** The blobs that wait for their turn, by `keyOf`. */
+  readonly due: Map<string, Wanted>;
+  /** How many of its blobs are being copied. */
+  open: number;
+}
+
 export class LiveCopies {
   readonly #init: LiveCopiesInit;
   readonly #routine: Routine;
-  /** The blobs that wait for their turn, by `keyOf`. None of them is in `#open`. */
-  readonly #due = new Map<string, Wanted>();
+  /** A search for a lost blob takes seconds, so new blobs do not wait behind those of an audit. */
+  readonly #lanes: Record<Evidence, Lane> = {
+    presumed: { due: new Map(), open: 0 },
+    audited: { due: new Map(), open: 0 },
+  };
   /** The blobs that are being copied, each with the cancel function of its request to each node. */
   readonly #open = new Map<string, Map<NodeId, () => void>>();
 
@@ -67,12 +78,13 @@ export class LiveCopies {
   add(run: RunRecord, module: number, roots: readonly BlobRoot[], evidence: Evidence): void {
     const own = roots.filter((root) => this.#isResponsible(run, module, root));
     const bytes = totalSize(own);
+    const { due } = this.#lanes[evidence];
     for (const { cid, tree, holders } of own) {
       // A request names a whole list, even if only one of its stripes lacks a copy.
       const ref = { cid, tree };
       if (this.#open.has(keyOf(ref))) continue;
-      if (this.#due.size >= LIVE_QUEUE_MAX) return this.#init.failed();
-      this.#due.set(keyOf(ref), { run: run.number, module, ref, holders, evidence, bytes });
+      if (due.size >= LIVE_QUEUE_MAX) return this.#init.failed();
+      due.set(keyOf(ref), { run: run.number, module, ref, holders, evidence, bytes });
       this.#routine.wake();
     }
   }
@@ -88,33 +100,44 @@ export class LiveCopies {
 
   /** Starts the next copies. Returns whether any are still waiting. */
   #step(): boolean {
-    for (const [key, wanted] of this.#due) {
-      if (this.#open.size >= LIVE_COPIES_MAX) return true;
-      this.#due.delete(key);
-      if (this.#init.state().runs.has(wanted.run)) this.#copy(key, wanted);
-    }
-    return false;
+    const lanes = Object.values(this.#lanes);
+    for (const lane of lanes)
+      for (const [key, wanted] of lane.due) {
+        if (lane.open >= LIVE_COPIES_MAX) break;
+        lane.due.delete(key);
+        const isWanted = !this.#open.has(key) && this.#init.state().runs.has(wanted.run);
+        if (isWanted) this.#copy(key, wanted);
+      }
+    return lanes.some(({ due }) => due.size > 0);
   }
 
   #copy(key: string, wanted: Wanted): void {
     const { requests, failed } = this.#init;
     const { ref, holders } = wanted;
+    const nodes = this.#nodesToAsk(wanted);
+    if (nodes.length === 0) return;
+    const lane = this.#lanes[wanted.evidence];
     const open = new Map<NodeId, () => void>();
-    for (const node of this.#nodesToAsk(wanted)) {
+    lane.open++;
+    this.#open.set(key, open);
+    for (const node of nodes) {
       const cancel = requests.ask({
         node,
         refs: [ref],
-        holders,
+        holders: holders.slice(0, HOLDERS_MAX),
         check: false,
         urgent: false,
         done: (outcome) => {
           open.delete(node);
-          if (open.size === 0) this.#open.delete(key);
+          if (open.size === 0) {
+            this.#open.delete(key);
+            lane.open--;
+          }
           const isLost = outcome === 'missing' && holders.length === 0;
           if (outcome !== 'whole' && !isLost) failed();
         },
       });
-      this.#open.set(key, open.set(node, cancel));
+      open.set(node, cancel);
     }
   }
 
@@ -124,8 +147,11 @@ export class LiveCopies {
     // The many runs of a task bring the same code.
     const confirmed = evidence === 'presumed' ? requests.recentKeepers(ref) : [];
     const present = holders.filter((node) => state().sessionOfNode.has(node));
-    const others = inCopyOrder(rankedNodes([...targets()], run, module), bytes);
-    const keepers = [...new Set([...confirmed, ...present, ...others])].slice(0, COPIES);
+    const candidates = targets();
+    const staying = present.filter((node) => candidates.has(node));
+    const holding = staying.length > 0 ? staying : present.slice(0, 1);
+    const others = inCopyOrder(rankedNodes([...candidates], run, module), bytes);
+    const keepers = [...new Set([...confirmed, ...holding, ...others])].slice(0, COPIES);
     return keepers.filter((node) => !confirmed.includes(node));
   }
 }

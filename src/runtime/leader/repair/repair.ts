@@ -76,6 +76,10 @@ export class Repair implements Duty {
   /** Nothing is copied before this time, because a node that was just lost may be restarting. */
   #graceUntil = 0;
   #failedRounds = 0;
+  /** The number of full audits in a row after which a live copy has failed, before the last one. */
+  #failedAudits = 0;
+  /** Whether a live copy has failed since the last full audit began. */
+  #hasLiveCopyFailed = false;
   #isAuditing = false;
   #isCopying = false;
   /**
@@ -117,7 +121,7 @@ export class Repair implements Duty {
       copied: (blob) => this.#copied(blob),
     };
     this.#audit = new Audit(this.#parts);
-    this.#live = new LiveCopies({ ...init, failed: () => this.#auditLater(LIVE_RETRY_MS) });
+    this.#live = new LiveCopies({ ...init, failed: () => this.#liveCopyFailed() });
     this.#triggerBlobs = triggerBlobs(init.state());
     this.#keepChanges = keepChanges(init.state());
   }
@@ -360,7 +364,14 @@ export class Repair implements Duty {
     this.#upsets++;
     this.#auditAt = 0;
     this.#failedRounds = 0;
+    this.#failedAudits = 0;
+    this.#hasLiveCopyFailed = false;
     this.#lastRound = undefined;
+  }
+
+  #liveCopyFailed(): void {
+    this.#hasLiveCopyFailed = true;
+    this.#auditLater(backoffMs(LIVE_RETRY_MS, AUDIT_EVERY_MS, this.#failedAudits));
   }
 
   #auditLater(delayMs = AUDIT_SETTLE_MS): void {
@@ -410,6 +421,8 @@ export class Repair implements Duty {
     this.#auditBeganAt = startedAt;
     this.#auditAt = startedAt + AUDIT_EVERY_MS;
     this.#hasRunEnded = false;
+    this.#failedAudits = this.#hasLiveCopyFailed ? this.#failedAudits + 1 : 0;
+    this.#hasLiveCopyFailed = false;
     this.#takeChanges();
     yield* this.#audit.everything();
     this.#upsetsAudited = upsets;

@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { FilesRef, LogRef, ModuleSpec } from '../../../../src/core/cell/spec/types.ts';
+import { HOLDERS_MAX } from '../../../../src/core/cell/spec/limits.ts';
 import { inputsHashOf } from '../../../../src/core/cell/state/inputs.ts';
 import { nodeId, type Cid, type NodeId, type RunNumber } from '../../../../src/core/lib/ids.ts';
 import { cidOf } from '../../../../src/protocol/blobs/cid.ts';
@@ -29,6 +30,10 @@ class Bench {
   mostOpen = 0;
   /** Decides the outcome of a request. */
   end: (request: CopyRequest) => CopyOutcome = () => 'whole';
+  /** Decides how long a request takes. */
+  durationMs: (request: CopyRequest) => number = () => 50;
+  /** The nodes that get no copies, because they are leaving. */
+  readonly leaving = new Set<string>();
   /** The nodes that count as having confirmed any blob a moment ago. */
   recentKeepers: NodeId[] = [];
   repair: Repair;
@@ -49,7 +54,8 @@ class Bench {
     return new Repair({
       context,
       state,
-      targets: () => new Set(state().sessionOfNode.keys()),
+      targets: () =>
+        new Set([...state().sessionOfNode.keys()].filter((node) => !this.leaving.has(node))),
       ageOf: () => 0,
       propose: () => undefined,
       stamp: () => this.cell.now,
@@ -70,7 +76,7 @@ class Bench {
   #ask(request: CopyRequest): () => void {
     this.asked.push(request);
     this.mostOpen = Math.max(this.mostOpen, ++this.#open);
-    const timer = this.#fake.context.after(50, () => {
+    const timer = this.#fake.context.after(this.durationMs(request), () => {
       this.#open--;
       const outcome = this.end(request);
       if (outcome === 'whole') for (const ref of request.refs) this.store(request.node, ref.cid);
@@ -255,4 +261,47 @@ test('trusts recent confirmations until an audit contradicts them', () => {
   assert.deepEqual(bench.pass(AT_ONCE_MS), []);
   bench.pass(1500);
   assert.deepEqual(copiesOfLogs(bench), [2, 2]);
+});
+
+test('a new log does not wait behind the searches for lost ones', () => {
+  const bench = new Bench('a', 'b', 'c');
+  const indexes = Array.from({ length: 250 }, (_, at) => at);
+  const run = bench.cell.submit([...indexes.map((at) => module(`m${at}`)), module('last')]);
+  for (const at of indexes) bench.execute(run, at, at);
+  bench.end = ({ holders }) => (holders.length === 0 ? 'missing' : 'whole');
+  bench.durationMs = ({ holders }) => (holders.length === 0 ? 10_000 : 50);
+  bench.goes('a');
+  assert.equal(bench.pass(AT_ONCE_MS).length, COPIES * LIVE_COPIES_MAX);
+  const session = bench.cell.state.sessionOfNode.get(nodeId('b'))!;
+  const fence = bench.cell.claim(run, 250, session);
+  bench.cell.result(run, 250, fence, { ...succeeded(), log: log(250) });
+  bench.repair.changed(run, 250);
+  bench.pass(AT_ONCE_MS);
+  assert.equal(bench.holdersOf(cid(250)).length, 2);
+});
+
+test('retries a copy that keeps failing ever more rarely, but at once when a node joins', () => {
+  const bench = new Bench('a', 'b');
+  bench.end = ({ node }) => (node === 'b' ? 'full' : 'whole');
+  bench.repair.changed(retried(bench, module('last')), 0);
+  bench.pass(16 * LIVE_RETRY_MS);
+  const attempts = bench.pass(16 * LIVE_RETRY_MS).filter(({ node }) => node === 'b');
+  assert.equal(attempts.length, 2, 'each of the two logs is tried once');
+  bench.end = () => 'whole';
+  bench.comes('c');
+  bench.pass(AT_ONCE_MS);
+  assert.deepEqual(copiesOfLogs(bench), [2, 2]);
+});
+
+test('copies a log that only leaving nodes have to one that stays', () => {
+  const leaving = ['a', ...Array.from({ length: HOLDERS_MAX + 1 }, (_, at) => `l${at}`)];
+  const bench = new Bench(...leaving, 'stays');
+  retried(bench, module('last'));
+  for (const node of leaving) {
+    bench.leaving.add(node);
+    for (const digit of [1, 2]) bench.store(node, cid(digit));
+  }
+  bench.elect();
+  assert.ok(bench.pass(AT_ONCE_MS).every(({ holders }) => holders.length <= HOLDERS_MAX));
+  assert.ok(bench.holdersOf(cid(1)).includes(nodeId('stays')));
 });
