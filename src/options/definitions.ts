@@ -277,7 +277,7 @@ const optionDefinitions = [
     group: 'HTTP',
     fallback: 'http.token next to the cluster key, or in the data directory if SKEIN_KEY is set',
     meaning:
-      'Read the HTTP token from this file, which is created at the first start. Other users and hosts need the token.',
+      'Read the HTTP token from this file, which is created at the first start. The token has all rights.',
   },
   {
     flag: 'tls-cert',
@@ -696,7 +696,7 @@ const optionDefinitions = [
     group: 'HTTP',
     fallback: 'read from the token file',
     meaning:
-      "Require this token (at least 16 characters) for all HTTP requests over TCP, even from the node's own user. The Unix socket needs no token.",
+      'Use this HTTP token (at least 16 characters) instead of the token file. It turns `--local-trust` off.',
   },
 ] as const satisfies readonly OptionDefinition[];
 
