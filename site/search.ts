@@ -90,6 +90,8 @@ function boostTerm(stem: string): number {
 
 /** Ranks the guides first, and the pages about Skein's history and development last. */
 function boostDocument(address: string): number {
+  // This section only lists other pages.
+  if (address.endsWith('#next')) return 0.4;
   if (/^\/(?:start|guides|cluster|behaviour|troubleshooting)\b/.test(address)) return 2;
   if (/^\/(?:contributing|architecture|project\/[A-Z])/.test(address)) return 0.4;
   return address.startsWith('/reference/api/') ? 0.7 : 1;

@@ -16,7 +16,7 @@ const PHONE_WIDTH = 360;
 
 /** Each question, with the pages or sections that answer it. */
 const questions: Readonly<Record<string, RegExp>> = {
-  'how do I retry a failed step': /^\/guides\/retries\.html#(?:try-again|retry)|#retry$/,
+  'how do I retry a failed step': /^\/guides\/retries\.html#retry|#retry$/,
   'run a job every night': /^\/guides\/schedules\.html/,
   'add another computer to the cluster': /^\/start\/add-machines\.html/,
   'how do I use a GPU?': /^\/guides\/machines-and-gpus\.html#.*gpu/,
@@ -31,6 +31,10 @@ const questions: Readonly<Record<string, RegExp>> = {
   'send an email when a run fails': /^\/guides\/notifications\.html/,
   'what happens if a machine crashes': /^\/behaviour\/failures\.html/,
   'pass files between modules': /^\/guides\/files-and-values\.html/,
+  'run a step only on the main branch': /#run-a-step-only-on-the-main-branch$/,
+  'prevent two deployments at once': /#prevent-two-deployments-at-once$/,
+  'limit the memory of a node': /#limit-the-memory-that-a-node-offers$/,
+  'rename a node': /#rename-a-node$/,
 };
 
 async function builtSite(t: TestContext, root: string): Promise<{ output: string; url: string }> {
