@@ -50,6 +50,28 @@ test("the node's credentials are inherited and masked, and fail no output", asyn
   assert.ok(!JSON.stringify(failed).includes(VALUE));
 });
 
+test('masks the login of a URL in any variable, and nothing else of it', async (t) => {
+  const given = {
+    MADE_UP_PROXY: 'http://ada:p%40ssword@proxy.example:3128',
+    MADE_UP_STORES: 'postgres://postgres:postgres@db/shop,redis://:hunter22@cache',
+    MADE_UP_LINKS: 'ssh://git@forge:2222/a https://host:8443/?to=ada@example.org',
+  };
+  Object.assign(process.env, given);
+  t.after(() => Object.keys(given).forEach((name) => delete process.env[name]));
+  const header = `Basic ${Buffer.from('ada:p@ssword').toString('base64')}`;
+  const { tail } = await bench(t).run(
+    command(`printenv ${Object.keys(given).join(' ')}; echo ${header} postgres`),
+  );
+  assert.deepEqual(tail.trimEnd().split('\n'), [
+    'http://***@proxy.example:3128',
+    'postgres://***@db/shop,redis://***@cache',
+    given.MADE_UP_LINKS,
+    'Basic *** postgres',
+  ]);
+  const user = { name: 'builder', home: '/home/builder' } as ModuleUser;
+  assert.equal(environmentOfUser(given, user)['MADE_UP_PROXY'], given.MADE_UP_PROXY);
+});
+
 test('a module user gets a credential only through secrets', (t) => {
   const user = { name: 'builder', home: '/home/builder' } as ModuleUser;
   const env = environmentOfUser({ NPM_TOKEN: VALUE, JAVA_HOME: '/opt/java' }, user);
