@@ -24,7 +24,7 @@ export const searchOptions = {
   miniSearch: {
     options: { processTerm },
     searchOptions: {
-      boost: { title: 3, titles: 2, text: 1 },
+      boost: { title: 3, titles: 1, text: 1 },
       boostDocument,
       boostTerm,
       tokenize: wordsOfQuestion,
@@ -40,7 +40,7 @@ export const searchOptions = {
 /** Drops the words that only make a question, and reduces the others to a stem. */
 function processTerm(term: string): string | null {
   const fillers =
-    /^(?:a|an|and|are|be|can|do|does|for|happens|how|i|in|is|it|its|me|my|of|or|s|should|that|the|there|this|to|we|what|which|why|with|you|your)$/;
+    /^(?:a|an|and|are|as|at|be|by|can|did|do|does|for|happens|has|have|how|i|in|into|is|it|its|me|my|of|or|s|should|t|that|the|there|this|to|was|we|what|where|which|why|with|you|your)$/;
   const word = term.toLowerCase();
   if (fillers.test(word)) return null;
   const stem = word
@@ -49,7 +49,14 @@ function processTerm(term: string): string | null {
     .replace(/(?<=...)(?:ing|ed|e)$/, '')
     .replace(/(?<=..)([^s])\1$/, '$1');
   const synonyms = new Map([
-    ['computer', 'machin'],
+    ['computer', 'nod'],
+    ['machin', 'nod'],
+    ['step', 'modul'],
+    ['argument', 'param'],
+    ['parameter', 'param'],
+    ['dependency', 'depend'],
+    ['ram', 'memory'],
+    ['maximum', 'limit'],
     ['folder', 'directory'],
     ['email', 'mail'],
     ['delet', 'remov'],
@@ -66,10 +73,19 @@ function wordsOfQuestion(question: string): string[] {
       /\b(?:(?:every|each) (?:minute|hour|day|night|morning|week|month)|(?:hour|dai|night|week|month)ly|cron)/i,
       'schedule',
     ],
-    [/\b(?:crash|dies|goes down|outage)/i, 'fails'],
+    [/\b(?:crash|die[sd]|goes down|outage)/i, 'fails'],
     [/\b(?:e?mail|slack|alert)/i, 'notified'],
-    [/\b(?:password|credential|api key)/i, 'secret'],
-    [/\b(?:stuck|pending)/i, 'not start'],
+    [/\b(?:password|credential|api (?:key|token))/i, 'secret'],
+    [/\b(?:stuck|pending|stays? queued)/i, 'not start blocked explain'],
+    [/\b(?:later|in \d+ (?:second|minute|hour|day))/i, 'delay'],
+    [/\b(?:reboot|maintenance)/i, 'drain'],
+    [/\b(?:autoscal|auto-scal)/i, 'elastic machines when work waits'],
+    [/\b(?:network drive|nfs|smb|shared (?:folder|drive))/i, 'NAS share'],
+    [/\b(?:http request|rest api|curl)/i, 'webhook API'],
+    [/\b(?:disable|suspend|temporarily)/i, 'pause'],
+    [/\b(?:stdout|stderr|live output|output of a running)/i, 'logs'],
+    [/\b(?:decommission|retire|for good|permanently)/i, 'remove'],
+    [/\b(?:several|multiple|different) (?:\w+ )?versions/i, 'matrix'],
     [/\b(?:push|pull request|github|gitlab|gitea)\b/i, 'CI repository'],
     [/\bdocker (?:image|container)/i, 'container tools'],
     [/\bnode_modules/i, 'dependencies'],
@@ -81,7 +97,7 @@ function wordsOfQuestion(question: string): string[] {
 
 /** These stems are in many headings, and say little about the subject of a question. */
 function boostTerm(stem: string): number {
-  return /^(?:run|job|step|task|modul|nod|machin|skein|use|get|set|see|send|every|when|if|on|from)$/.test(
+  return /^(?:run|job|task|modul|nod|pipelin|skein|use|get|set|see|send|mak|every|when|if|on|from|only|not|without|one|over|out|another|several|all|som|someth|say)$/.test(
     stem,
   )
     ? 0.4
@@ -94,5 +110,6 @@ function boostDocument(address: string): number {
   if (address.endsWith('#next')) return 0.4;
   if (/^\/(?:start|guides|cluster|behaviour|troubleshooting)\b/.test(address)) return 2;
   if (/^\/(?:contributing|architecture|project\/[A-Z])/.test(address)) return 0.4;
+  if (address.startsWith('/reference/pipeline/')) return 1.4;
   return address.startsWith('/reference/api/') ? 0.7 : 1;
 }
