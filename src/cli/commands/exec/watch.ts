@@ -19,6 +19,8 @@ import type { BatchProgress } from './progress.ts';
 
 /** The log of an item is followed once it has run for this long. Shorter items need no request. */
 const ITEM_LOG_DELAY_MS = 500;
+/** The same for a single command. A log that is followed ends only at its node's next poll. */
+const COMMAND_LOG_DELAY_MS = 200;
 
 /** Items wait for these between any two others of a healthy batch, so each is shown only once. */
 const ROUTINE_REASONS: ReadonlySet<string> = new Set<ReasonCode>(['inputs', 'delivery', 'soon']);
@@ -54,7 +56,7 @@ export async function watchRun(
     const logs = new LogFollower(
       new LogReader(client, runId, { follow: true, signal }),
       logPrinter(io, view, watched),
-      watched.tasks[0]?.item === undefined ? 0 : ITEM_LOG_DELAY_MS,
+      watched.tasks[0]?.item === undefined ? COMMAND_LOG_DELAY_MS : ITEM_LOG_DELAY_MS,
     );
     const show = newsPrinter(io, watched);
     const withProgress = watched.hasPackages || progress !== undefined;
