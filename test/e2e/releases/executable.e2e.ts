@@ -86,6 +86,12 @@ test('the single executable works without Node.js', { skip }, async (t) => {
     assert.match((await skein(['help', 'sandbox'])).stdout, /^ +profile bwrap /m);
   });
 
+  await t.test('the executable starts the node of --local', async () => {
+    writeFileSync(join(work, 'local.yaml'), 'modules:\n  say: { run: echo $((6 * 7)) }\n');
+    const { stdout } = await skein(['run', 'local.yaml', '--local', '--logs']);
+    assert.match(stdout, /say +\| 42$/m);
+  });
+
   await t.test('the executable reads a workbook', async () => {
     const sheet = fileURLToPath(
       new URL('../../pipeline/tables/fixtures/samples.xlsx', import.meta.url),
