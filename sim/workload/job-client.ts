@@ -147,10 +147,11 @@ export class JobClient {
   }
 
   cancelWaiting(node: SimNode, task: string): void {
-    const acceptedBy = stateAt(node)?.now;
-    if (acceptedBy === undefined) return;
+    const state = stateAt(node);
+    if (state === undefined) return;
+    const { now: acceptedBy, cellId: cell } = state;
     const reason = 'no waiting job is needed';
-    const answered = this.#cluster.checkers.jobs.cancelOfTaskAsked(task, reason);
+    const answered = this.#cluster.checkers.jobs.cancelOfTaskAsked({ task, reason, cell });
     send(node, { type: 'cancelJobs', task, acceptedBy, reason, write: this.#newWrite() }, answered);
   }
 

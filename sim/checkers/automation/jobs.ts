@@ -60,6 +60,13 @@ interface Job extends SentJob {
   wasLostWithDisk: boolean;
 }
 
+/** A request to cancel the waiting jobs of a task. It selects them by the log time of `cell`. */
+interface TaskCancel {
+  readonly task: string;
+  readonly reason: string;
+  readonly cell: CellId | '';
+}
+
 export function inputOf({ input }: Execution['params']): string {
   return typeof input === 'string' ? input : '';
 }
@@ -89,7 +96,7 @@ export class JobChecker implements Checker, LedgerWatcher {
   readonly #cells = new Set<CellId>();
   /** The IDs that only a restored disk had. Their jobs may survive under other IDs. */
   readonly #lostIds = new Set<RunId>();
-  readonly #openCancels = new Set<{ readonly task: string; readonly reason: string }>();
+  readonly #openCancels = new Set<TaskCancel>();
   #hasDroppedKeys = false;
   #hasRestored = false;
   /** The number of jobs that were accepted as records. */
@@ -134,9 +141,8 @@ export class JobChecker implements Checker, LedgerWatcher {
   }
 
   /** @returns A function to call when the cancel has been answered. */
-  cancelOfTaskAsked(task: string, reason: string): () => void {
-    for (const job of this.#jobs.values()) job.mayBeDropped ||= job.task === task;
-    const cancel = { task, reason };
+  cancelOfTaskAsked(cancel: TaskCancel): () => void {
+    for (const job of this.#jobs.values()) job.mayBeDropped ||= job.task === cancel.task;
     this.#openCancels.add(cancel);
     return () => void this.#openCancels.delete(cancel);
   }
@@ -232,6 +238,9 @@ export class JobChecker implements Checker, LedgerWatcher {
         `job ${job.settings.input} was accepted as ${acceptance.runId} after ${earlier.runId}`,
         job.mayBeDropped && this.#hasDroppedKeys ? 'dropped-key' : undefined,
       );
+    // A merge can bring an unanswered cancel to this cell, whose log time may lie before its own.
+    for (const { task, cell } of this.#openCancels)
+      job.mayBeDropped ||= task === job.task && cell !== acceptance.cell;
     job.acceptances.push(acceptance);
     this.#byId.set(acceptance.runId, job);
   }

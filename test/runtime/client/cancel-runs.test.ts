@@ -28,7 +28,7 @@ async function count({ cluster }: Scene, node: SimNode) {
   const list = createNodeApi(node.runtime!).runList({ ...filter, limit: 1, consistency: 'strong' });
   const selection = { selection: (await within(cluster, list)).selection! };
   // The checkers then allow the jobs that exist now, and no others, to end without having run.
-  cluster.checkers.jobs.cancelOfTaskAsked('mail', '')();
+  cluster.checkers.jobs.cancelOfTaskAsked({ task: 'mail', reason: '', cell: '' })();
   return (through: SimNode, requestKey = 'cancel') =>
     createNodeApi(through.runtime!).cancelRuns(selection, '', { requestKey });
 }
