@@ -191,11 +191,18 @@ export class HousekeepingChecker implements Checker {
   demandSwept({ name, blobs }: NodeView, since: number): void {
     const young = this.#neededOn(blobs, this.#cells.states.keys(), since);
     const pinned = pinnedOn(blobs);
-    const retained = this.#retainedLogs();
+    const retained = new Set([...this.#retainedLogs(), ...this.#filesOfFailedJobs()]);
     for (const [cid, { usedAt }] of blobs.whole) {
       if (usedAt < since && !pinned.has(cid) && !young.has(cid) && !retained.has(cid))
         this.#report('L11', `${name} still stores the blob ${cid}, which expired long ago`);
     }
+  }
+
+  /** Yields the code and inputs of failed jobs, which stay so that the jobs can be repaired (S280). */
+  *#filesOfFailedJobs(): Generator<Cid> {
+    for (const { failedJobs } of this.#cells.states.values())
+      for (const { spec } of failedJobs.values())
+        for (const { cid } of submittedBlobs(spec)) yield cid;
   }
 
   /** Returns the logs of each trigger's last runs, which last as long as those runs (S131). */
