@@ -30,6 +30,9 @@ import { servicesOf } from './service-view.ts';
 import { partOfTail, placeInBlob, retainedRangeOf, wholeCharacters } from './stored.ts';
 import type { ExecutionLog, ModuleLogs } from './view.ts';
 
+/** After this many searches for the last lines, running executions are read as without `tail`. */
+const TAIL_SEARCHES_MAX = 2;
+
 export interface FollowerInit {
   readonly context: NodeContext;
   readonly asks: Pick<LogRequests, 'ask'>;
@@ -76,6 +79,8 @@ export class LogFollower {
   #after: LogPosition | undefined;
   /** Whether the start position is known. With `tail`, it must be searched for first. */
   #isPlaced: boolean;
+  /** How often that search has failed because a running execution could not be read. */
+  #failedSearches = 0;
   #next: Next | undefined;
   #retries = 0;
   #idleTold = false;
@@ -190,14 +195,20 @@ export class LogFollower {
     const { asks, readBlob, before, tail = 0, wholeTail } = this.#init;
     // The limits on the size and number of logs still bound a whole tail.
     const bytesMax = wholeTail === true ? Infinity : LOG_LAST_BYTES_MAX;
-    const executions = logs.executions.filter((execution) => this.#wants(execution));
+    // An execution may wait for its inputs or copies for long. Only a follower waits with it.
+    const skipsRunning = !this.#init.follow && this.#failedSearches >= TAIL_SEARCHES_MAX;
+    const executions = logs.executions.filter(
+      (execution) => this.#wants(execution) && !(skipsRunning && execution.state === 'running'),
+    );
     run(lastLines({ asks, readBlob, executions, lines: tail, bytesMax, before }), {
       wanted: () => this.#next !== undefined,
       done: (start) => {
         if (start instanceof Error) return this.#fail(start);
-        // An execution ended during the search. Its log will be recorded shortly, so try again
-        // later.
-        if (start === 'over') return this.#later();
+        // If an execution has ended during the search, its log will be recorded shortly.
+        if (start === 'over') {
+          this.#failedSearches++;
+          return this.#later();
+        }
         this.#isPlaced = true;
         this.#after = laterOf(start, this.#after);
         this.#looked(logs);

@@ -22,6 +22,8 @@ interface Printed {
 /** A module with several executions, read from a node that has none of its log in memory. */
 class Lab {
   bytesRead = 0;
+  /** Replaces the responses of the node that runs the module. */
+  respond: (() => LogResponse | undefined) | undefined;
   readonly #printed: readonly Printed[];
   readonly #bytes: readonly Buffer[];
   /** The logs as stored blobs. */
@@ -43,7 +45,13 @@ class Lab {
     const fake = new FakeContext();
     const follower = new LogFollower({
       context: fake.context,
-      asks: { ask: this.#ask },
+      asks: {
+        ask: (node, fence, offset, wait, done) => {
+          if (this.respond === undefined) return this.#ask(node, fence, offset, wait, done);
+          done(this.respond());
+          return () => undefined;
+        },
+      },
       look: (done) =>
         done(undefined, {
           runId: 'run' as RunId,
@@ -65,11 +73,13 @@ class Lab {
     });
     const events: LogEvent[] = [];
     while (events.at(-1)?.type !== 'end') {
+      const count = events.length;
       follower.next((error, event) => {
         assert.equal(error, undefined);
         events.push(event!);
       });
-      fake.pass(1);
+      fake.pass(1000);
+      assert.ok(events.length > count, 'the reader waits');
     }
     return events;
   }
@@ -230,4 +240,25 @@ test('tailing a module log reports every execution, including lost ones', () => 
       ['end', ''],
     ],
   );
+});
+
+test('tailing does not wait for an execution that has not begun, or whose node is silent', () => {
+  const absent = { offset: 0, bytes: new Uint8Array(0), over: true };
+  for (const [response, types] of [
+    [absent, ['execution', 'output', 'execution', 'end']],
+    [undefined, ['execution', 'output', 'execution', 'lost', 'end']],
+  ] as const) {
+    const lab = new Lab([
+      { state: 'ended', text: 'one\ntwo\nthree\n', cut: 0 },
+      { state: 'running', text: '', cut: 0 },
+    ]);
+    lab.respond = () => response;
+    const events = lab.read({ tail: 1 });
+    assert.deepEqual(
+      events.map(({ type }) => type),
+      types,
+    );
+    const output = events.flatMap((event) => (event.type === 'output' ? [event.bytes] : []));
+    assert.equal(Buffer.concat(output).toString(), 'three\n');
+  }
 });
