@@ -9,8 +9,8 @@ const CREDENTIAL_NAME =
 const CREDENTIAL_BYTES_MIN = 6;
 /** It leaves out UNC paths, because looking one up would send the value over the network. */
 const LOCAL_PATH = /^(?:[A-Za-z]:)?[\\/][^\\/]/;
-/** Matches `USER:PASSWORD` in a URL. */
-const URL_LOGIN = /(?<=:\/\/)[^\s/?#:]*:[^\s/?#]+(?=@)/g;
+/** Matches `USER:PASSWORD` in a URL, but not the name and tag of an image before its digest. */
+const URL_LOGIN = /(?<=:\/\/)[^\s/?#:]*:[^\s/?#]+(?=@(?!sha256:))/g;
 
 /** The path of an existing file, as in `GIT_SSL_KEY`, only says where a credential is. */
 export function isCredential(name: string, value: string): boolean {

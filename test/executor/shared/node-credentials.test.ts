@@ -54,7 +54,8 @@ test('masks the login of a URL in any variable, and nothing else of it', async (
   const given = {
     MADE_UP_PROXY: 'http://ada:p%40ssword@proxy.example:3128',
     MADE_UP_STORES: 'postgres://postgres:postgres@db/shop,redis://:hunter22@cache',
-    MADE_UP_LINKS: 'ssh://git@forge:2222/a https://host:8443/?to=ada@example.org',
+    MADE_UP_LINKS:
+      'ssh://git@forge:2222/a https://host:8443/?to=ada@example.org docker://alpine:3.19@sha256:ab',
   };
   Object.assign(process.env, given);
   t.after(() => Object.keys(given).forEach((name) => delete process.env[name]));
