@@ -1,6 +1,5 @@
 /** `skein logs` and `skein module logs`: print or follow the output of modules. */
 import { SkeinError, usageError } from '../../errors.ts';
-import { LOG_TAIL_LINES_MAX } from '../../http/limits.ts';
 import type { RunEventJson } from '../../http/views/events.ts';
 import type { RunJson } from '../../http/views/runs.ts';
 import type { Client } from '../../client/client.ts';
@@ -105,7 +104,7 @@ export async function printLogs(
     const reader = new LogReader(client, view.runId, {
       follow: flags.follow === true,
       attempt: flags.attempt,
-      tail: requestedLines(flags),
+      tail: flags.tail,
       timestamps: flags.timestamps,
       // Programs that read `-o jsonl` get the newer kinds of event only on request.
       steps: flags.output === 'text' || flags.timestamps,
@@ -133,11 +132,6 @@ export async function printLogs(
   } finally {
     off();
   }
-}
-
-/** As text, an unfinished last line is shown in addition to the lines of `--tail`. */
-function requestedLines({ tail, output }: LogsFlags): number | undefined {
-  return tail === undefined || output !== 'text' ? tail : Math.min(tail + 1, LOG_TAIL_LINES_MAX);
 }
 
 async function ofOne(

@@ -249,7 +249,10 @@ export class LogLines {
     const held = this.#held;
     if (held === undefined) return;
     this.#held = undefined;
-    for (const { notes, bytes } of [...held.slice(this.#heldAt), ...held.slice(0, this.#heldAt)]) {
+    const lines = [...held.slice(this.#heldAt), ...held.slice(0, this.#heldAt)];
+    // An unfinished last line counts, as it does for `tail -n`.
+    if (this.#openBytes > 0 && lines.length === this.#init.tail) lines.shift();
+    for (const { notes, bytes } of lines) {
       for (const note of notes) this.#stepNote(note);
       this.#line(bytes);
     }

@@ -111,11 +111,11 @@ test('`skein logs` marks output that is replayed from the cache', async (t) => {
 test('--tail prints the last lines, even without a trailing newline', async (t) => {
   const { bed: cli, api, runId } = await bed(t);
   api.printed.set('split', printed(8, 1, 'node1', 'a\nb\n', 'c\nd\nha', 'lf'));
-  assert.equal((await cli.run(['logs', runId, 'split', '--tail', '2'])).stdout, 'c\nd\nhalf');
+  assert.equal((await cli.run(['logs', runId, 'split', '--tail', '2'])).stdout, 'd\nhalf');
   assert.equal((await cli.run(['logs', runId, 'split', '--tail', '0'])).stdout, '');
   assert.equal((await cli.run(['logs', runId, 'split', '--tail', '9'])).stdout, 'a\nb\nc\nd\nhalf');
-  assert.equal((await cli.run(['logs', runId, 'split', '--tail', '4'])).stdout, 'a\nb\nc\nd\nhalf');
-  assert.equal((await cli.run(['logs', runId, 'split', '--tail', '3'])).stdout, 'b\nc\nd\nhalf');
+  assert.equal((await cli.run(['logs', runId, 'split', '--tail', '5'])).stdout, 'a\nb\nc\nd\nhalf');
+  assert.equal((await cli.run(['logs', runId, 'split', '--tail', '4'])).stdout, 'b\nc\nd\nhalf');
 });
 
 test('--tail requests only its lines, and counts a long line once', async (t) => {
@@ -128,7 +128,7 @@ test('--tail requests only its lines, and counts a long line once', async (t) =>
     `b\n${long}${long}\n`,
   );
   const { tail, wholeTail } = log.calls[0]!.arguments[2]!;
-  assert.deepEqual([tail, wholeTail], [3, true]);
+  assert.deepEqual([tail, wholeTail], [2, true]);
 });
 
 test('--tail reads the whole log from a node that would cut a long tail short', async (t) => {
