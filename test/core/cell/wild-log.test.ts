@@ -59,6 +59,11 @@ function everything(state: CellState): unknown {
         requirement: run.summary ? '' : requirement.key,
       };
     }
+    // A combined row is encoded only on demand, and a restored one is decoded only on demand.
+    if ('replaced' in value && 'count' in value && 'value' in value) {
+      const { combined: _combined, table: _table, ...fields } = value as Record<string, unknown>;
+      return plainOf({ ...fields, id: Reflect.get(value, 'id'), value: value.value });
+    }
     if ('first' in value && 'failed' in value) return plainOf({ ...value, limits: [] });
     return plainOf(value);
   };
