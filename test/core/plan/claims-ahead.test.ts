@@ -289,6 +289,32 @@ test('queues yield to a module that needs a free slot, unless its priority is lo
   }
 });
 
+test('queues run empty for the retry of a short job, and are not recalled', () => {
+  const cell = new Batch();
+  cell.apply({ type: 'cancel', run: cell.run, reason: '' });
+  const retry = { attempts: 2, backoffMs: 0, factor: 1, jitter: false, capMs: 0 };
+  for (let job = 0; job < 200; job++) cell.submit([module('job', [], { retry })]);
+  const { claims } = cell.state.sessions.get(cell.session)!;
+  const endOldest = (outcome = succeeded({}, 100)): ModuleRecord => {
+    const [oldest] = claims.values();
+    cell.result(oldest!.run.number, 0, oldest!.fence, outcome);
+    cell.now += 100;
+    cell.claimAll();
+    assert.deepEqual(cell.ahead(), []);
+    return oldest!;
+  };
+  cell.claimAll();
+  for (let ended = 0; ended < 5; ended++) endOldest();
+  const depth = claims.size;
+  assert.ok(depth > 4);
+  const retried = endOldest(failed());
+  for (let ended = 0; retried.phase === 'ready'; ended++) {
+    assert.ok(ended < depth, 'later jobs have overtaken the retry');
+    endOldest();
+  }
+  assert.deepEqual([retried.phase, retried.attempt], ['claimed', 2]);
+});
+
 test('nothing is queued in front of a run of a higher priority that is being committed', () => {
   const cell = new Batch();
   const propose = (priority: number, sketch: ModuleSketch = {}) => {

@@ -161,7 +161,10 @@ export class ClaimsAhead {
       if (first === undefined) return [best];
       const highest = Math.max(levelInBucket(first), ...others.map(levelInBucket));
       const run = others.length === 0 ? first.run.record : undefined;
-      return [best, { requirement, level: highest, needsSlot: true, run, user }];
+      const canWait = [first, ...others].every(({ modules }) =>
+        this.short.isShortRetry(state, modules.peek()!),
+      );
+      return [best, { requirement, level: highest, needsSlot: true, canWait, run, user }];
     });
   }
 
@@ -293,7 +296,10 @@ export class ClaimsAhead {
       // Within a run and a priority, the queued modules were first in the planner's order.
       queues
         .delayedBy(capacity, priority, run)
-        .some((one) => one.run !== run || one.level > priority)
+        .some(
+          (one) =>
+            one.level > priority || (one.run !== run && !(one.canWait && one.user === run.user)),
+        )
     );
   }
 

@@ -21,6 +21,11 @@ export interface Waiter {
    * get one beside a queue, so queues of the same priority yield too.
    */
   readonly needsSlot: boolean;
+  /**
+   * Whether they are all retries of short modules. Queues of their priority and user then just run
+   * empty, because a few failures would otherwise have every queue recalled all the time.
+   */
+  readonly canWait?: boolean;
   /** It is undefined for a waiter that stands for many runs. */
   readonly run: RunRecord | undefined;
   /** Queues of the same priority yield to another user, or they would take that user's slots. */

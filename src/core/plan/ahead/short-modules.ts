@@ -67,6 +67,11 @@ export class ShortModules {
     );
   }
 
+  /** Whether a module is short, and has run before. It cannot be claimed ahead again. */
+  isShortRetry(state: CellState, module: ModuleRecord): boolean {
+    return module.past.length > 0 && this.durationMs(state, module) !== undefined;
+  }
+
   private measured(
     { now }: CellState,
     module: ModuleRecord,
