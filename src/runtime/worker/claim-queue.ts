@@ -11,9 +11,10 @@ import type { Execution } from '../../ports/executor.ts';
 import type { AssignItem } from '../../protocol/messages.ts';
 import type { NodeContext } from '../context.ts';
 import type { Routine } from '../routine.ts';
+import { isStreamable } from './call-streams.ts';
 import type { ClaimFiles } from './claim-files.ts';
 import { GROUP_WAIT_MS } from './deliveries.ts';
-import { claimOf } from './execution.ts';
+import { claimOf, templateOf } from './execution.ts';
 
 /** The longest time for which a start remains unreported. */
 const START_REPORT_MS = 250;
@@ -36,8 +37,8 @@ interface UnreportedStart {
   readonly claim: RunningClaim;
   /** When the claim started, in monotonic ms. */
   readonly at: number;
-  /** The result of a call in a stream is usually only a moment away. */
-  readonly isStreamed: boolean;
+  /** Whether it could run in a stream. The result of such a call is usually only a moment away. */
+  readonly isCall: boolean;
 }
 
 export interface ClaimQueueHooks {
@@ -114,14 +115,15 @@ export class ClaimQueue {
       }
       if (!this.#hooks.isOpen()) return this.returnAll();
       this.#claims.delete(fence);
-      if (this.#hooks.start(next)) this.started(next.item);
+      if (this.#hooks.start(next)) this.started(next);
       else next.withdraw();
     }
   }
 
   /** Notes the start of a claim that has left the queue. */
-  started(item: AssignItem, isStreamed = false): void {
-    this.#unreported.set(item.fence, { claim: claimOf(item), at: this.#context.now(), isStreamed });
+  started({ item, spec }: Pick<QueuedClaim, 'item' | 'spec'>): void {
+    const isCall = isStreamable(spec.modules[templateOf(item)]!);
+    this.#unreported.set(item.fence, { claim: claimOf(item), at: this.#context.now(), isCall });
     this.#reports.wake();
   }
 
@@ -135,7 +137,7 @@ export class ClaimQueue {
   /** Notes results that are being sent. Each proves its own start, and other starts go with them. */
   resultsSent(results: readonly { readonly fence: Fence }[]): void {
     for (const { fence } of results) this.#unreported.delete(fence);
-    if ([...this.#unreported.values()].some(({ isStreamed }) => !isStreamed)) this.report();
+    if ([...this.#unreported.values()].some(({ isCall }) => !isCall)) this.report();
   }
 
   #inOrder(): MapIterator<QueuedClaim> {

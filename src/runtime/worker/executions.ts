@@ -671,7 +671,8 @@ export class Executions {
     const { given, done, exited } = this.#watch(running, execution, opened?.secrets, withdraw);
     inputs.stream(stream.port!, given, {
       begun: () => {
-        if (this.#running.get(item.fence) === running) this.queue.started(running.item, true);
+        if (this.#running.get(item.fence) === running)
+          this.queue.started({ item: running.item, spec });
         this.#began(running, execution);
         this.#streamed.settled(running);
       },
