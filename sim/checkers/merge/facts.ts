@@ -53,7 +53,8 @@ export function runExists(key: string): Fact {
   return {
     invariant: 'S221',
     loss: `the run of request ${key} is missing`,
-    holdsIn: (state) => phasesOf(state, key).length > 0 || wasRemoved(state, key),
+    holdsIn: (state) =>
+      phasesOf(state, key).length > 0 || wasRemoved(state, key) || isInBacklog(state, key),
   };
 }
 
@@ -114,4 +115,9 @@ function phasesOf(state: CellState, key: string): string[] {
 
 function wasRemoved(state: CellState, key: string): boolean {
   return findTombstone(state, key) !== undefined;
+}
+
+/** A postponed job's run may have become a record again, and have been cancelled as one. */
+function isInBacklog({ backlog, now }: CellState, key: string): boolean {
+  return backlog.withKey(key).length > 0 || backlog.keptKeys.get(key, now)?.cancel !== undefined;
 }
