@@ -228,6 +228,8 @@ export interface LimitDefinition {
   readonly key: string;
   /** The maximum number of modules with this key that run at once. */
   readonly max: number;
+  /** Makes it a rate limit: at most `max` executions start in any period of this length. */
+  readonly per?: Duration;
 }
 
 export interface OutputDefinition extends TableDefinition {
