@@ -17,6 +17,8 @@ export class HistoryChecker implements Checker {
   readonly #isForced: (runId: RunId) => boolean;
   readonly #nodes = new Set<NodeView>();
   readonly #stored = new Set<string>();
+  /** The writes that have recorded segments. A second copy of one records nothing. */
+  readonly #writes = new Set<string>();
   /** Set if a fault has destroyed a segment before its runs could be noted. */
   #isBlind = false;
 
@@ -30,9 +32,11 @@ export class HistoryChecker implements Checker {
     this.#nodes.add(node);
     const { replica } = node;
     if (!first || replica === undefined) return;
-    if (command?.type === 'archive' && reply?.type === 'ok')
+    if (command?.type === 'archive' && reply?.type === 'ok' && !this.#writes.has(command.write)) {
+      this.#writes.add(command.write);
       for (const { cid } of command.added)
         this.#recorded(cid, Math.min(2, replica.raft.config.voters.length));
+    }
     if (command?.type !== 'retire') return;
     for (const event of events)
       if (event.type === 'runRetired' && !this.#stored.has(event.runId))
