@@ -1,6 +1,7 @@
 /** Starts a node in this process. What only waits for others begins before the node's code loads. */
 import module from 'node:module';
 import { probeCapabilities } from '../executor/capabilities/capabilities.ts';
+import { tuneCompilers } from '../io/compiler-tuning.ts';
 import {
   shrinkHeap,
   tuneGcForBuffers,
@@ -36,6 +37,7 @@ export function nodeLauncher(onAssembled?: () => void): StartNode {
         module.flushCompileCache();
         // These change V8 flags. Code that is saved afterwards would be rejected at the next start.
         tuneGcForBuffers();
+        tuneCompilers('lasting');
         releaseMemoryWhenIdle();
         if (options.slots === 0) tuneGcForMemory();
         else tuneGcForLargeHeap();

@@ -45,12 +45,6 @@ const LARGE_HEAP_BYTES = 128 * 1024 * 1024;
  */
 const YOUNG_BYTES_MAX = 8 * 1024 * 1024;
 
-/** The calls after which each compiler of V8 optimises a function. */
-const CALLS_BEFORE_OPTIMISING = {
-  usual: { maglev: 400, turbofan: 10_000 },
-  later: { maglev: 5000, turbofan: 30_000 },
-};
-
 /** Whether this is the V8 of Node.js 24. Other versions reject the flags. */
 export const hasTunableGc = process.versions.v8.startsWith('13.6.');
 
@@ -112,21 +106,6 @@ export function tuneGcForLargeHeap(): void {
     process.prependOnceListener('exit', () => setFlagsFromString('--heap-growing-percent=0'));
   });
   observer.observe({ type: 'gc' });
-}
-
-/**
- * Suits a process that usually exits before the optimised code of a lukewarm function has repaid
- * its cost. Like `tuneGcForBuffers`, this affects the whole process.
- */
-export function optimiseLater(): void {
-  if (!hasTunableGc) return;
-  setCallsBeforeOptimising('later');
-  process.prependOnceListener('exit', () => setCallsBeforeOptimising('usual'));
-}
-
-function setCallsBeforeOptimising(when: keyof typeof CALLS_BEFORE_OPTIMISING): void {
-  for (const [compiler, calls] of Object.entries(CALLS_BEFORE_OPTIMISING[when]))
-    setFlagsFromString(`--invocation-count-for-${compiler}=${calls}`);
 }
 
 function spaceNamed(name: string): HeapSpaceInfo {

@@ -9,8 +9,9 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { isSkeinError, type ErrorCode } from '../../errors.ts';
 import type { BackupSource } from '../../io/backup/create.ts';
+import { tuneCompilers } from '../../io/compiler-tuning.ts';
 import { markDataAsDisposable } from '../../io/disk/durability.ts';
-import { optimiseLater, tuneGcForBuffers } from '../../io/gc-tuning.ts';
+import { tuneGcForBuffers } from '../../io/gc-tuning.ts';
 import { CLUSTER_KEY_BYTES, formatKey } from '../../io/key/cluster-key.ts';
 import { createSolitaryTransport } from '../../io/libp2p/solitary-transport.ts';
 import { startNode } from '../../start/start.ts';
@@ -83,7 +84,7 @@ async function serve(): Promise<void> {
           saved = save(cacheDir, source, request, saving.signal);
         });
       setTimeout(tuneGcForBuffers, TUNE_GC_AFTER_MS).unref();
-      optimiseLater();
+      tuneCompilers('private');
     },
   });
   await report({ dataDir, warning });
