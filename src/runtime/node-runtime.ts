@@ -992,9 +992,9 @@ export class NodeRuntime {
       if (event.type === 'sessionOpened') this.context.incomingMerges.sessionOpened(event.node);
       if (event.type === 'runAdopted' && event.lostId !== undefined && replica.leads)
         this.forks.displaced(event.lostId, replica.state.runs.get(event.run)!);
-      if (establishes.has(event.type)) this.beacons.publishIfChanged();
       if (event.type === 'runRetired' && event.asked) noteRemoved(replica.state, event);
     }
+    if (events.some(({ type }) => establishes.has(type))) this.beacons.publishIfChanged();
   }
 
   /**
