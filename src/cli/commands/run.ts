@@ -39,7 +39,7 @@ import { newRequestKey } from '../../client/request-key.ts';
 import { downloadAfter, outputDirectory, prefetching } from '../download/results.ts';
 import { withOverrides } from '../../pipeline/compile/policy.ts';
 import { unplaceableLines, unplaceableWarnings } from '../output/unplaceable-lines.ts';
-import { downloadedInto } from '../../client/download/download-record.ts';
+import { downloadedInto } from '../download/download-record.ts';
 import { downloadBeforeExit } from '../local/artifacts.ts';
 import { localOption, prepareLocalRun, withClient } from '../local/local-node.ts';
 import { repeatAdvice, withAdvice } from '../client/writes/write.ts';

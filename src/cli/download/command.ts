@@ -18,11 +18,11 @@ import type { DownloadFile } from '../../io/results/result-tree.ts';
 import type { Client } from '../../client/client.ts';
 import { exitCodes, type ExitCode } from '../exit-codes.ts';
 import { line } from '../io.ts';
-import { backUpExisting, type Replaced } from '../../client/download/backup-file.ts';
+import { backUpExisting, type Replaced } from './backup-file.ts';
 import { distinctNames } from '../../client/download/distinct-names.ts';
 import { saveAll } from '../../client/download/download.ts';
 import { reportDelivered, withoutDelivered } from './delivered.ts';
-import { directoryIdentity, DownloadLeftovers } from '../../client/download/leftovers.ts';
+import { directoryIdentity, DownloadLeftovers } from './leftovers.ts';
 import { downloadResults } from './results.ts';
 import { ensureDirectory, type FileSaver } from '../../client/download/save-file.ts';
 import { savingFiles } from './saving-files.ts';
@@ -30,7 +30,7 @@ import { Trees } from '../../client/download/trees.ts';
 import { runWithFiles, getAvailable, reportUnavailable } from '../client/available.ts';
 import { defineCommand, type Session } from '../command.ts';
 import type { FlagsOf } from '../flags.ts';
-import { OwnFiles } from '../../client/download/own-files.ts';
+import { OwnFiles } from './own-files.ts';
 import { connectionOptions, leftoversOption } from '../options.ts';
 
 /** The files and directories of one artifact, with paths below the download directory. */

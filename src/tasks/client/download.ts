@@ -1,16 +1,11 @@
 /** Saves the files of a run under the paths that `skein run --out` gives them. */
 import type { Client } from '../../client/client.ts';
-import { backUpExisting, pathExists, type Replaced } from '../../client/download/backup-file.ts';
 import { distinctNames } from '../../client/download/distinct-names.ts';
 import { saveAll, targetOf } from '../../client/download/download.ts';
-import { DownloadLeftovers, finalIdentities } from '../../client/download/leftovers.ts';
-import { OwnFiles } from '../../client/download/own-files.ts';
 import { ensureDirectory, FileSaver } from '../../client/download/save-file.ts';
 import { Trees } from '../../client/download/trees.ts';
-import type { ClientIo } from '../../client/io.ts';
 import { filesOf } from '../../core/cell/spec/files/files.ts';
 import type { RunSpec } from '../../core/cell/spec/types.ts';
-import { firstLines } from '../../core/text/list.ts';
 import { usageError } from '../../errors.ts';
 import type { RunJson } from '../../http/views/runs.ts';
 import { finalArtifacts, layOutResults } from '../../io/results/layout.ts';
@@ -19,8 +14,6 @@ import { warnProcess } from '../../terminal/process-warning.ts';
 import type { DownloadOptions } from './types.ts';
 
 const OUTPUTS_SHOWN_MAX = 20;
-const NOTES_SHOWN_MAX = 20;
-const LEFTOVERS_ADVICE = 'Download into an empty directory to get only this result.';
 
 /** Returns the paths of the saved files. */
 export async function downloadFiles(
@@ -43,54 +36,21 @@ export async function downloadFiles(
   const files = layout.flatMap((tree) => tree.files);
   const folders = layout.flatMap((tree) => [...tree.links, ...tree.folders]);
 
-  const notes: string[] = [];
-  const write = (text: string): void => void notes.push(text.replace(/^warning: /, '').trimEnd());
-  const io = { stderr: { write }, env: process.env, cwd: process.cwd() };
+  const io = { stderr: { write: warnProcess }, env: process.env, cwd: process.cwd() };
   await ensureDirectory(folder);
   const distinct = await distinctNames(io, folder, files, folders);
-  const leftovers = new DownloadLeftovers(io, folder, LEFTOVERS_ADVICE);
-  const own = new OwnFiles(io.env, folder);
-  const saver = new FileSaver(signal, async (from, to) =>
-    leftovers.noteReplaced(to, await backUpUsersFile(io, own, from, to)),
-  );
+  const saver = new FileSaver(signal);
   try {
     await saveAll(
       { io, client, saver, folder, isQuiet: true },
       files.map(distinct),
       folders.map(distinct),
     );
-    const identityOf = finalIdentities(spec);
-    for (const tree of layout) {
-      const entries = [...tree.files, ...tree.links].map(distinct);
-      leftovers.add(identityOf(tree.maker, tree.output), entries, tree.folders);
-    }
-    await leftovers.finish(undefined, signal);
   } finally {
     stop.abort();
     await saver.settled();
-    if (notes.length > 0) warnProcess(firstLines(notes, NOTES_SHOWN_MAX).join('\n'));
   }
   return files.map((file) => targetOf(folder, distinct(file)));
-}
-
-/**
- * An unchanged file of an earlier download gets no backup, because a program that downloads into
- * one directory for months would fill its disk with them.
- */
-async function backUpUsersFile(
-  io: ClientIo,
-  own: OwnFiles,
-  from: string,
-  to: string,
-): Promise<Replaced> {
-  try {
-    if (!pathExists(to) || (await own.has(to))) return undefined;
-    return await backUpExisting(io, from, to);
-  } catch (error) {
-    // A concurrent download has moved the file.
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-    throw error;
-  }
 }
 
 /** @throws SkeinError OPTION_INVALID */

@@ -114,8 +114,8 @@ export interface Run<R> {
   logs(options?: WaitOptions): AsyncIterable<LogLine>;
   /**
    * Waits for the run to succeed, saves its files in a directory, and returns their absolute paths.
-   * Your own files are kept as `NAME.~1~`, and files that a new result only lacks move to
-   * `.skein-replaced`.
+   * It replaces files of the same names without a backup and leaves all others, so give each result
+   * its own directory.
    */
   download(directory: string, options?: DownloadOptions): Promise<string[]>;
   /** Cancels the run. It does nothing if the run has ended. */

@@ -4,8 +4,8 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'node:test';
-import { writeResults } from '../../../src/client/download/download-record.ts';
-import { DownloadLeftovers } from '../../../src/client/download/leftovers.ts';
+import { writeResults } from '../../../src/cli/download/download-record.ts';
+import { DownloadLeftovers } from '../../../src/cli/download/leftovers.ts';
 import type { CliIo } from '../../../src/cli/io.ts';
 import { cidOf } from '../../../src/protocol/blobs/cid.ts';
 

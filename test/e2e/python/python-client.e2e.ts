@@ -31,7 +31,6 @@ async function runPython(cluster: Cluster, library: string, ...args: string[]): 
   const env = {
     ...cluster.environmentOf('python'),
     PYTHONPATH: library,
-    XDG_CACHE_HOME: join(cluster.root, 'cache'),
     TEST_NODES: JSON.stringify(nodes),
     TEST_CLI: JSON.stringify([process.execPath, script]),
   };

@@ -45,14 +45,6 @@ export const site = task('site', {
   },
 });
 
-export const pages = task('pages', {
-  outputs: { pages: 'site' },
-  fn: (texts: Record<string, string>) => {
-    mkdirSync('site');
-    for (const [name, text] of Object.entries(texts)) writeFileSync(`site/${name}`, text);
-  },
-});
-
 export const failing = task('failing', {
   fn: (_input: unknown) => {
     throw new Error('refused');

@@ -1,7 +1,7 @@
 /** Uses the built client of `skein/tasks` on three real nodes. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -11,18 +11,11 @@ import type { RunSummaryJson } from '../../../src/http/views/runs.ts';
 import { scenario } from '../support/scenario.ts';
 import type { TestNode } from '../support/test-node.ts';
 import { until } from '../support/until.ts';
-import { doubledRoot, echo, gated, pages, root, site } from './client-tasks.ts';
+import { doubledRoot, echo, gated, root, site } from './client-tasks.ts';
 import { checkWebApp } from './web-app.ts';
 
 function range(length: number): number[] {
   return Array.from({ length }, (_, index) => index);
-}
-
-function textsIn(directory: string): Record<string, string> {
-  const files = readdirSync(directory, { withFileTypes: true }).filter((entry) => entry.isFile());
-  return Object.fromEntries(
-    files.map(({ name }) => [name, readFileSync(join(directory, name), 'utf8')]),
-  );
 }
 
 async function runsOf(node: TestNode, name: string): Promise<RunSummaryJson[]> {
@@ -132,41 +125,6 @@ scenario('the task client', { size: 3, profile: 'default' }, async (cluster, ste
       ['a', 'b', 'draft'],
     );
     await assert.rejects(run.download(directory, { output: 'page' }), /pages of site/);
-  });
-
-  await step("a download keeps the user's files, and one version of a result", async () => {
-    const out = cluster.newDirectory();
-    const download = async (texts: Record<string, string>): Promise<Record<string, string>> => {
-      await (await skein.submit(pages, texts)).download(out);
-      return textsIn(out);
-    };
-    writeFileSync(join(out, 'a'), 'mine');
-    const mine = { 'a.~1~': 'mine' };
-    const first = { a: '1', b: '1', c: '1', d: '1' };
-    assert.deepEqual(await download(first), { ...first, ...mine });
-    assert.deepEqual(await download(first), { ...first, ...mine });
-
-    writeFileSync(join(out, 'b'), 'edited');
-    writeFileSync(join(out, 'd'), 'edited');
-    const kept = { ...mine, 'b.~1~': 'edited', d: 'edited' };
-    const moved = once(process, 'warning');
-    assert.deepEqual(await download({ a: '2', b: '2' }), { a: '2', b: '2', ...kept });
-    assert.deepEqual(textsIn(join(out, '.skein-replaced')), { c: '1' });
-    assert.match(String(await moved), /renamed to b\.~1~\nMoved 1 file .*: c\n/);
-
-    const warned = once(process, 'warning');
-    assert.deepEqual(await download({ a: '3', e: '3' }), { a: '3', b: '2', e: '3', ...kept });
-    assert.match(String(await warned), /of an earlier result:\n {2}b\n[^]*an empty directory/);
-  });
-
-  await step("concurrent downloads into one directory keep the user's file", async () => {
-    const out = cluster.newDirectory();
-    writeFileSync(join(out, 'log'), 'mine');
-    const runs = await Promise.all(range(6).map((n) => skein.submit(pages, { log: `run${n}` })));
-    await Promise.all(runs.map((run) => run.result()));
-    await Promise.all(runs.map((run) => run.download(out)));
-    assert.equal(textsIn(out)['log.~1~'], 'mine');
-    assert.match(textsIn(out)['log']!, /^run/);
   });
 
   await step('submits a pipeline file', async () => {

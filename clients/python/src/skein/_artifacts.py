@@ -6,14 +6,12 @@ import io
 import os
 import unicodedata
 import uuid
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
 from ._advice import advise
-from ._backups import REPLACED_DIRECTORY
 from ._blobs import download_blob, wait_for_blob
-from ._destination import Destination
 from ._errors import ResultError, list_files
 from ._transport import Transport, api_path
 
@@ -53,16 +51,14 @@ class Artifact:
     def download(self, directory: str | os.PathLike[str]) -> Path:
         """Saves its files in a directory, and returns the file, or for a tree the directory.
 
-        A file appears, or replaces an existing one, only once it is complete and verified. Your
-        own files are kept as `NAME.~1~`, and files that a new result only lacks move to
-        `.skein-replaced`. A warning names those, and any others that remain beside a tree.
+        A file appears, or replaces an existing one, only once it is complete and verified. If a
+        tree is saved over an earlier one, a warning names the other files that remain.
         """
         listing = self._listing()
         others = _other_files(directory, listing) if self.is_tree else []
         Path(directory).mkdir(parents=True, exist_ok=True)
         for folder in listing.get("folders", []):
             _path_below(directory, folder["path"]).mkdir(parents=True, exist_ok=True)
-        destination = Destination(directory, self.module, self.name)
         saved: dict[str, list[str]] = {}
         for file in listing["files"]:
             target = _path_below(directory, file["path"])
@@ -77,35 +73,16 @@ class Artifact:
                         f"The disk of {directory} cannot tell {other!a} and {file['path']!a} of the"
                         f" artifact {self.name} apart; use another disk, or read(path) for each"
                     )
-            self._save(file, target, destination)
+            self._save(file, target)
             similar.append(file["path"])
-        destination.finish(
-            [file["path"] for file in listing["files"]],
-            {folder["path"] for folder in listing.get("folders", [])},
-        )
-        for text in self._warnings(directory, destination, others):
+        if others:
+            text = (
+                f"{directory} also has files that are not part of the artifact {self.name}:"
+                f" {list_files(others, len(others))}. Download into an empty directory to get only"
+                " this result"
+            )
             advise(text, stacklevel=2)
         return Path(directory) if self.is_tree else Path(directory, self._ref["name"])
-
-    def _warnings(
-        self, directory: str | os.PathLike[str], destination: Destination, others: list[str]
-    ) -> Iterator[str]:
-        if backups := destination.backups:
-            yield (
-                f"{directory} had other files at the paths of the artifact {self.name}, which are"
-                f" now {list_files(backups, len(backups))}"
-            )
-        if moved := destination.moved:
-            yield (
-                f"Moved the files of an earlier result to {Path(directory, REPLACED_DIRECTORY)}:"
-                f" {list_files(moved, len(moved))}"
-            )
-        if remaining := sorted(set(others).difference(moved)):
-            yield (
-                f"{directory} also has files that are not part of the artifact {self.name}:"
-                f" {list_files(remaining, len(remaining))}. Download into an empty directory to get"
-                " only this result"
-            )
 
     def _listing(self) -> Any:
         ref = self._ref
@@ -118,7 +95,7 @@ class Artifact:
             "GET", api_path("blobs", ref["cid"], "files", details=details)
         )
 
-    def _save(self, file: Mapping[str, Any], target: Path, destination: Destination) -> None:
+    def _save(self, file: Mapping[str, Any], target: Path) -> None:
         target.parent.mkdir(parents=True, exist_ok=True)
         partial = target.with_name(f".skein-{uuid.uuid4().hex}.part")
         marks = file.get("marks")
@@ -130,7 +107,7 @@ class Artifact:
                 os.fsync(out.fileno())
             if marks:
                 os.utime(partial, ns=(marks["changedUs"] * 1000,) * 2)
-            destination.place(partial, file["path"])
+            os.replace(partial, target)
         finally:
             partial.unlink(missing_ok=True)
 

@@ -12,7 +12,6 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from ._backups import numbered_backup, stamp_of_file
 from ._errors import ConfigurationError, ResultError
 from ._executor_saved import SavedFile
 
@@ -82,11 +81,16 @@ class CallerDirectory:
         elif exists and earlier and earlier.submitted > self._submitted:
             return
         else:
-            is_users = exists and (earlier is None or earlier.stamp != stamp_of_file(target))
+            is_users = exists and (earlier is None or earlier.stamp != _stamp_of_file(target))
             if not (is_users and _has_content(target, file)):
                 _write_saved_file(target, file, keeps_backup=is_users)
-                stamp = stamp_of_file(target)
+                stamp = _stamp_of_file(target)
         _arrivals[target] = _Arrival(self._submitted, created, stamp)
+
+
+def _stamp_of_file(path: str) -> object:
+    status = os.lstat(path)
+    return status.st_ino, status.st_size, status.st_mtime_ns
 
 
 def _has_content(path: str, file: SavedFile) -> bool:
@@ -108,7 +112,8 @@ def _write_saved_file(target: str, file: SavedFile, *, keeps_backup: bool) -> No
             with open(partial, "xb", opener=lambda path, flags: os.open(path, flags, mode)) as out:
                 out.write(file.content)
         if keeps_backup:
-            os.rename(target, numbered_backup(target))
+            backups = (f"{target}.~{number}~" for number in itertools.count(1))
+            os.rename(target, next(itertools.filterfalse(os.path.lexists, backups)))
         os.replace(partial, target)
     finally:
         partial.unlink(missing_ok=True)

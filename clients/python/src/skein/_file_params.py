@@ -8,7 +8,6 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
-from ._backups import REPLACED_DIRECTORY
 from ._blobs import upload_files
 from ._errors import LocalFileError
 from ._transport import Transport
@@ -37,8 +36,6 @@ def _files_below(directory: Path, above: tuple[Path, ...] = ()) -> Iterator[Path
     if directory.resolve() in above:
         raise LocalFileError(f"{directory} is a symlink to one of its parents")
     for entry in sorted(directory.iterdir()):
-        if entry.name == REPLACED_DIRECTORY:
-            continue
         if _SYSTEM_FILE.fullmatch(entry.name) and os.environ.get("SKEIN_SYSTEM_FILES") != "send":
             continue
         if entry.is_dir():

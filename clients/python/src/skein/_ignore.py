@@ -9,7 +9,6 @@ import subprocess
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from ._backups import REPLACED_DIRECTORY
 from ._errors import LocalFileError
 from ._patterns import PathRule, path_rule, rules_in_file, rules_match
 
@@ -75,7 +74,7 @@ class IgnoreState:
 
     @staticmethod
     def starting_at(directory: Path, *, is_project: bool) -> IgnoreState:
-        private = tuple(path_rule(name, directory) for name in (".git", ".env", REPLACED_DIRECTORY))
+        private = (path_rule(".git", directory), path_rule(".env", directory))
         return IgnoreState(tuple(_global_rules(directory) if is_project else ()), private)
 
     def inside(self, directory: Path) -> IgnoreState:

@@ -27,10 +27,6 @@ def _xdg_directory(variable: str, windows_variable: str, default: str) -> Path:
     return Path(os.environ.get(variable) or windows or Path.home() / default) / "skein"
 
 
-def cache_directory() -> Path:
-    return _xdg_directory("XDG_CACHE_HOME", "LOCALAPPDATA", ".cache")
-
-
 def known_data_dirs() -> list[Path]:
     """Returns SKEIN_DATA_DIR, or else the data directories that this user's nodes have used."""
     if os.environ.get("SKEIN_DATA_DIR"):

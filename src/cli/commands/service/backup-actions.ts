@@ -11,7 +11,7 @@ import { inspectBackup, type Inspected } from '../../../io/backup/inspect.ts';
 import type { Restored } from '../../../io/backup/restore.ts';
 import { syncDirectory } from '../../../io/blobs/file-operations.ts';
 import { clientFor } from '../../client/connect.ts';
-import { backUpExisting, pathExists } from '../../../client/download/backup-file.ts';
+import { backUpExisting, pathExists } from '../../download/backup-file.ts';
 import { exitCodes, type ExitCode } from '../../exit-codes.ts';
 import { line, type CliIo } from '../../io.ts';
 import { printOne } from '../../output/output.ts';

@@ -6,7 +6,6 @@ import shutil
 import subprocess
 import unittest
 import warnings
-from unittest import mock
 
 import skein
 from support import ClientTest, cli
@@ -99,56 +98,19 @@ class Files(ClientTest):
             run = self.client.submit(pipeline, directory=self.root).wait()
         self.assertEqual([row["values"]["at"] for row in run.results("a")], ["0", "1"])
 
-    def frames(self, names, text=""):
-        script = f"mkdir f; cd f; for name in {names}; do printf '{text}' > $name; done"
-        module = {"run": script, "outputs": {"frames": "f/"}}
-        return self.client.submit({"modules": {"a": module}}).wait().artifact("a", "frames")
+    def test_a_download_names_the_files_that_remain_of_an_earlier_one(self):
+        def frames(names):
+            module = {"run": f"mkdir f; cd f; touch {names}", "outputs": {"frames": "f/"}}
+            return self.client.submit({"modules": {"a": module}}).wait().artifact("a", "frames")
 
-    def contents(self, directory="f"):
-        return {file.name: file.read_text() for file in (self.root / directory).iterdir()}
-
-    def test_a_download_replaces_its_own_files_and_keeps_the_users(self):
         self.write({"notes.md": ""})
-        old, new = self.frames("1 2", "old"), self.frames("1 2", "new")
+        four = frames("1 2 3 4")
         with warnings.catch_warnings():
-            warnings.filterwarnings("error", ".* files")
-            for artifact in (old, old, new):
-                artifact.download(self.root)
-        self.assertEqual(self.contents(), {"1": "new", "2": "new"})
-        self.write({"f/2": "edited"})
-        with self.assertWarnsRegex(RuntimeWarning, "now 'f/2.~1~'"):
-            old.download(self.root)
-        self.assertEqual(self.contents(), {"1": "old", "2": "old", "2.~1~": "edited"})
-
-    def test_a_download_moves_the_unchanged_files_that_a_new_result_only_lacks(self):
-        self.frames("1 2 3 4").download(self.root)
-        self.write({"f/4": "edited"})
-        with self.assertWarnsRegex(RuntimeWarning, r"frames: 'f/4'\. Download"):
-            self.frames("1 2").download(self.root)
-        self.assertEqual(sorted(self.contents()), ["1", "2", "4"])
-        self.assertEqual(self.contents(".skein-replaced/f"), {"3": ""})
-
-    def test_a_download_that_adds_names_keeps_the_earlier_files(self):
-        self.frames("latest monday").download(self.root)
-        with self.assertWarnsRegex(RuntimeWarning, r"frames: 'f/monday'\. Download"):
-            self.frames("latest tuesday").download(self.root)
-        self.assertEqual(sorted(self.contents()), ["latest", "monday", "tuesday"])
-
-    def test_a_download_works_without_a_cache_directory(self):
-        self.write({"cache": ""})
-        with mock.patch.dict(os.environ, XDG_CACHE_HOME=str(self.root / "cache")):
-            frames = self.frames("1", "one")
-            frames.download(self.root)
-            frames.download(self.root)
-        self.assertEqual(self.contents(), {"1": "one"})
-
-    def test_replaced_files_are_not_sent(self):
-        self.write({"data": "", ".skein-replaced/old": ""})
-        modules = {"a": {"run": 'echo "found=$(find . -name old)" >> "$SKEIN_OUTPUT"'}}
-        modules["a"]["inputs"] = {"given": "${{ params.given }}"}
-        pipeline = {"source": ".", "params": {"given": {"type": "files"}}, "modules": modules}
-        run = self.client.submit(pipeline, params={"given": str(self.root)}, directory=self.root)
-        self.assertEqual(run.wait().outputs("a"), {"found": ""})
+            warnings.filterwarnings("error", ".* also has files")
+            four.download(self.root)
+            four.download(self.root)
+        with self.assertWarnsRegex(RuntimeWarning, r"frames: 'f/3', 'f/4'\. Download"):
+            frames("1 2").download(self.root)
 
     def test_the_warnings_of_a_submission_reach_the_caller(self):
         self.write({"sheet.csv": "Run 42\nsample,unit\na,ml\n"})

@@ -10,7 +10,7 @@ import { inParallel } from '../../../../io/in-parallel.ts';
 import { REPLACED_DIRECTORY } from '../../../../core/lib/paths/system-files.ts';
 import { isWithin } from '../../../../pipeline/files/links.ts';
 import type { Client } from '../../../../client/client.ts';
-import { pathExists } from '../../../../client/download/backup-file.ts';
+import { pathExists } from '../../../download/backup-file.ts';
 import { waitForBlobQuietly } from '../../../../client/download/download.ts';
 import { STAGING_NAME } from '../../../download/staging.ts';
 import { line, type CliIo } from '../../../io.ts';

@@ -8,7 +8,7 @@ import { formatCount } from '../../../../core/text/count.ts';
 import type { RunJson } from '../../../../http/views/runs.ts';
 import { TerminalOutput } from '../../../../terminal/output.ts';
 import type { Client } from '../../../../client/client.ts';
-import { backUpExisting } from '../../../../client/download/backup-file.ts';
+import { backUpExisting } from '../../../download/backup-file.ts';
 import { ensureDirectory } from '../../../../client/download/save-file.ts';
 import { reportDelivered } from '../../../download/delivered.ts';
 import { savingFiles } from '../../../download/saving-files.ts';

@@ -9,7 +9,7 @@ import type {
   ResultIdentity,
 } from '../../../../core/cell/spec/shares/result-identity.ts';
 import { getOrCreate } from '../../../../core/lib/collections/get-or-create.ts';
-import { DownloadLeftovers } from '../../../../client/download/leftovers.ts';
+import { DownloadLeftovers } from '../../../download/leftovers.ts';
 import { isBytecode, type PlacerInit } from './placer.ts';
 
 export interface ExecLeftovers {

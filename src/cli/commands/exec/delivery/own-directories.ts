@@ -4,7 +4,7 @@
  */
 import fs from 'node:fs';
 import { tryOr } from '../../../../errors.ts';
-import { readOwnPaths, writeOwnPaths } from '../../../../client/download/download-record.ts';
+import { readOwnPaths, writeOwnPaths } from '../../../download/download-record.ts';
 import type { CliIo } from '../../../io.ts';
 import type { Command } from '../batches/batch.ts';
 

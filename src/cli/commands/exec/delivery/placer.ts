@@ -20,9 +20,9 @@ import {
   foldedPath,
   withParents,
 } from '../../../../pipeline/files/name-clashes.ts';
-import { backUpExisting, isSame, pathExists } from '../../../../client/download/backup-file.ts';
+import { backUpExisting, isSame, pathExists } from '../../../download/backup-file.ts';
 import { checkDestination, ensureDirectory } from '../../../../client/download/save-file.ts';
-import { OwnFiles } from '../../../../client/download/own-files.ts';
+import { OwnFiles } from '../../../download/own-files.ts';
 import type { Staging } from '../../../download/staging.ts';
 import { line, type CliIo } from '../../../io.ts';
 import { oneLine } from '../../../output/format.ts';

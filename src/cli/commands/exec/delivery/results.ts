@@ -1,6 +1,6 @@
 /** Downloads the files that the commands of `skein exec` created or changed, as each one finishes. */
 import path from 'node:path';
-import { pathExists } from '../../../../client/download/backup-file.ts';
+import { pathExists } from '../../../download/backup-file.ts';
 import { getOrCreate } from '../../../../core/lib/collections/get-or-create.ts';
 import { totalSize } from '../../../../core/lib/total-size.ts';
 import { formatCount } from '../../../../core/text/count.ts';

@@ -10,7 +10,7 @@ import type { SavedResult } from '../../core/cell/spec/shares/result-identity.ts
 import { tryOr } from '../../errors.ts';
 import { cacheRoot } from '../../io/paths.ts';
 import { isResultRecord } from '../../io/results/leftovers/result-record.ts';
-import type { ClientIo } from '../io.ts';
+import type { CliIo } from '../io.ts';
 
 /** Beyond these limits, the oldest entries are forgotten. */
 const DIRECTORIES_MAX = 256;
@@ -23,11 +23,7 @@ const OWN_PATHS = 'result-directories';
 
 type OwnPath = readonly [path: string, identity: string];
 
-export function recordDownloads(
-  env: ClientIo['env'],
-  folder: string,
-  files: readonly string[],
-): void {
+export function recordDownloads(env: CliIo['env'], folder: string, files: readonly string[]): void {
   try {
     const stamps = new Set([...files.map(stampOf), ...readStamps(env, folder)]);
     writeRecord(recordOf(env, folder), [...stamps].slice(0, FILES_MAX).join('\n'));
@@ -37,20 +33,20 @@ export function recordDownloads(
 }
 
 /** Returns a test for whether a file was downloaded into `folder` and has not changed since. */
-export function downloadedInto(env: ClientIo['env'], folder: string): (file: string) => boolean {
+export function downloadedInto(env: CliIo['env'], folder: string): (file: string) => boolean {
   let stamps: ReadonlySet<string | undefined> | undefined;
   return (file) => (stamps ??= new Set(readStamps(env, folder))).has(stampOf(file));
 }
 
 /** Returns which module and item each downloaded file came from. */
-export function readResults(env: ClientIo['env'], folder: string): SavedResult[] {
+export function readResults(env: CliIo['env'], folder: string): SavedResult[] {
   const read = (): unknown => JSON.parse(fs.readFileSync(recordOf(env, folder, RESULTS), 'utf8'));
   const results = tryOr(read, undefined);
   return isResultRecord(results) ? results : [];
 }
 
 export function writeResults(
-  env: ClientIo['env'],
+  env: CliIo['env'],
   folder: string,
   results: readonly SavedResult[],
 ): void {
@@ -58,7 +54,7 @@ export function writeResults(
 }
 
 /** Returns the directories and symlinks that a command of `skein exec` has made from `folder`. */
-export function readOwnPaths(env: ClientIo['env'], folder: string, command: string): OwnPath[] {
+export function readOwnPaths(env: CliIo['env'], folder: string, command: string): OwnPath[] {
   const read = (): unknown =>
     JSON.parse(fs.readFileSync(recordOf(env, folder, OWN_PATHS, command), 'utf8'));
   const entries = tryOr(read, undefined);
@@ -68,7 +64,7 @@ export function readOwnPaths(env: ClientIo['env'], folder: string, command: stri
 }
 
 export function writeOwnPaths(
-  env: ClientIo['env'],
+  env: CliIo['env'],
   folder: string,
   command: string,
   entries: readonly OwnPath[],
@@ -90,11 +86,11 @@ function writeRecord(record: string, text: string): void {
   for (const { file } of newestFirst.slice(DIRECTORIES_MAX)) fs.rmSync(file, { force: true });
 }
 
-function readStamps(env: ClientIo['env'], folder: string): string[] {
+function readStamps(env: CliIo['env'], folder: string): string[] {
   return tryOr(() => fs.readFileSync(recordOf(env, folder), 'utf8').split('\n'), []);
 }
 
-function recordOf(env: ClientIo['env'], folder: string, kind = STAMPS, key = ''): string {
+function recordOf(env: CliIo['env'], folder: string, kind = STAMPS, key = ''): string {
   const name = createHash('sha256')
     .update(fs.realpathSync(folder) + key)
     .digest('hex')

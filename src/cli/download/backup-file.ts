@@ -1,10 +1,10 @@
 /** Protects existing files during a download by renaming them to numbered backups. */
-import { createReadStream, lstatSync, renameSync } from 'node:fs';
-import { lstat, readlink, stat } from 'node:fs/promises';
+import { createReadStream, lstatSync } from 'node:fs';
+import { lstat, readlink, rename, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { tryOr } from '../../errors.ts';
 import { numberedBackup } from '../../io/results/backups.ts';
-import type { ClientIo } from '../io.ts';
+import { line, type CliIo } from '../io.ts';
 import type { OwnFiles } from './own-files.ts';
 
 /** What was at the path of a downloaded file: an identical file, another one, or nothing. */
@@ -16,7 +16,7 @@ export type Replaced = 'same' | { readonly backup: string } | undefined;
  * @returns 'same' if `to` is identical to `from` and was left in place, or the backup if one was made.
  */
 export async function backUpExisting(
-  io: Pick<ClientIo, 'stderr'>,
+  io: Pick<CliIo, 'stderr'>,
   from: string,
   to: string,
   own?: OwnFiles,
@@ -25,10 +25,9 @@ export async function backUpExisting(
   if (await isSame(from, to)) return 'same';
   const hidden = await own?.hide(to);
   if (hidden !== undefined) return { backup: hidden };
-  // Without a pause in between, no other download of this process can choose the same name.
   const kept = numberedBackup(to);
-  renameSync(to, kept);
-  io.stderr.write(`${to} already existed and was renamed to ${path.basename(kept)}\n`);
+  await rename(to, kept);
+  line(io.stderr, `${to} already existed and was renamed to ${path.basename(kept)}`);
   return { backup: kept };
 }
 
@@ -50,8 +49,8 @@ export async function isSame(from: string, to: string): Promise<boolean> {
   if (there?.isFile() !== true || there.size !== (await stat(from)).size) return false;
   const others = createReadStream(to)[Symbol.asyncIterator]() as AsyncIterator<Buffer>;
   for await (const bytes of createReadStream(from) as AsyncIterable<Buffer>) {
-    const other = await others.next();
-    if (other.done === true || !bytes.equals(other.value)) {
+    const { value } = await others.next();
+    if (!bytes.equals(value as Buffer)) {
       await others.return?.();
       return false;
     }

@@ -3,45 +3,37 @@ import { rename } from 'node:fs/promises';
 import path from 'node:path';
 import { hiddenBackup } from '../../io/results/backups.ts';
 import { versionOf } from '../../io/results/leftovers/sweep.ts';
-import type { ClientIo } from '../io.ts';
+import type { CliIo } from '../io.ts';
 import { readResults } from './download-record.ts';
 
 export class OwnFiles {
-  readonly #env: ClientIo['env'];
+  readonly #env: CliIo['env'];
   readonly #folder: string;
   /** The record is read only if a download finds a file in its way. */
   #versions: ReadonlyMap<string, string> | undefined;
 
-  constructor(env: ClientIo['env'], folder: string) {
+  constructor(env: CliIo['env'], folder: string) {
     this.#env = env;
     this.#folder = folder;
   }
 
-  /** Whether an existing file is unchanged since a download wrote it. */
-  async has(file: string): Promise<boolean> {
+  /** Moves such a file to the hidden directory, and returns its new path. Any other file stays. */
+  async hide(file: string): Promise<string | undefined> {
     this.#versions ??= new Map(
       readResults(this.#env, this.#folder).flatMap(({ files }) =>
         files.map(([below, version]) => [below, version] as const),
       ),
     );
-    const version = this.#versions.get(this.#below(file));
-    return Boolean(version) && (await versionOf(file)) === version;
-  }
-
-  /** Moves such a file to the hidden directory, and returns its new path. Any other file stays. */
-  async hide(file: string): Promise<string | undefined> {
-    if (!(await this.has(file))) return undefined;
+    const below = path.relative(this.#folder, file).replaceAll(path.sep, '/');
+    const version = this.#versions.get(below);
+    if (!version || (await versionOf(file)) !== version) return undefined;
     try {
-      const backup = hiddenBackup(this.#folder, this.#below(file));
+      const backup = hiddenBackup(this.#folder, below);
       await rename(file, backup);
       return backup;
     } catch {
       // The file is on another disk than the hidden directory, or that cannot be created.
       return undefined;
     }
-  }
-
-  #below(file: string): string {
-    return path.relative(this.#folder, file).replaceAll(path.sep, '/');
   }
 }

@@ -23,14 +23,12 @@ import {
   withUnknownGenerations,
 } from '../../io/results/leftovers/result-record.ts';
 import { linkVersion, sweepLeftovers, type Sweep } from '../../io/results/leftovers/sweep.ts';
-import { oneLine } from '../../terminal/sanitize.ts';
-import type { ClientIo } from '../io.ts';
+import { line, type CliIo } from '../io.ts';
+import { oneLine } from '../output/format.ts';
 import { isBackupName, type Replaced } from './backup-file.ts';
 import { readResults, writeResults } from './download-record.ts';
 
 const FILES_SHOWN_MAX = 10;
-const FLAG_ADVICE =
-  'Add `--leftovers remove` to remove them, or `--leftovers keep` to accept them.';
 
 /** A file or symlink, with a path that is absolute or below the directory. */
 interface Entry {
@@ -39,9 +37,8 @@ interface Entry {
 }
 
 export class DownloadLeftovers {
-  readonly #io: ClientIo;
+  readonly #io: CliIo;
   readonly #folder: string;
-  readonly #advice: string;
   readonly #saved: SavedResult[] = [];
   readonly #directories = new Set<string>();
   readonly #found = new Set<string>();
@@ -49,11 +46,9 @@ export class DownloadLeftovers {
   /** The backup of each file that was replaced. */
   readonly #backups = new Map<string, string>();
 
-  /** @param advice What to do about leftovers that may or may not belong to the new result. */
-  constructor(io: ClientIo, folder: string, advice = FLAG_ADVICE) {
+  constructor(io: CliIo, folder: string) {
     this.#io = io;
     this.#folder = folder;
-    this.#advice = advice;
   }
 
   /** Notes what was at the path of a downloaded file. */
@@ -103,13 +98,13 @@ export class DownloadLeftovers {
       { record, leftovers: unused },
       { action, directories: this.#directories, signal },
     );
-    for (const text of this.#linesOf(sweep)) stderr.write(`${text}\n`);
+    for (const text of this.#linesOf(sweep)) line(stderr, text);
     try {
       writeResults(env, this.#folder, withoutPaths(record, sweep.gone).map(withLatestGeneration));
     } catch (error) {
       // A download also works with a read-only home directory.
       if (action === 'remove')
-        stderr.write(`warning: --leftovers cannot record this download: ${errorMessage(error)}\n`);
+        line(stderr, `warning: --leftovers cannot record this download: ${errorMessage(error)}`);
     }
   }
 
@@ -147,7 +142,10 @@ export class DownloadLeftovers {
       `warning: ${this.#folder} still has ${formatCount(shown.length, 'file')} of an earlier result:`,
       ...firstLines(names, FILES_SHOWN_MAX, { indent: '  ' }),
     );
-    if (shown.some(({ reason }) => reason === '')) lines.push(`  ${this.#advice}`);
+    if (shown.some(({ reason }) => reason === ''))
+      lines.push(
+        '  Add `--leftovers remove` to remove them, or `--leftovers keep` to accept them.',
+      );
     return lines;
   }
 
