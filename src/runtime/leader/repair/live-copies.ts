@@ -27,11 +27,11 @@ export interface LiveCopiesInit {
   readonly inCopyOrder: CopyOrder;
   readonly spread: Pick<SpreadCopies, 'covers'>;
   /** Called when a copy was not made, although another attempt could succeed. */
-  readonly failed: () => void;
+  readonly failed: (evidence: Evidence) => void;
 }
 
 /** `presumed` holders come from the log or the submission, and `audited` ones from their replies. */
-type Evidence = 'presumed' | 'audited';
+export type Evidence = 'presumed' | 'audited';
 
 interface Wanted {
   readonly run: RunNumber;
@@ -83,7 +83,7 @@ export class LiveCopies {
       // A request names a whole list, even if only one of its stripes lacks a copy.
       const ref = { cid, tree };
       if (this.#open.has(keyOf(ref))) continue;
-      if (due.size >= LIVE_QUEUE_MAX) return this.#init.failed();
+      if (due.size >= LIVE_QUEUE_MAX) return this.#init.failed(evidence);
       due.set(keyOf(ref), { run: run.number, module, ref, holders, evidence, bytes });
       this.#routine.wake();
     }
@@ -134,7 +134,7 @@ export class LiveCopies {
             lane.open--;
           }
           const isLost = outcome === 'missing' && holders.length === 0;
-          if (outcome !== 'whole' && !isLost) failed();
+          if (outcome !== 'whole' && !isLost) failed(wanted.evidence);
         },
       });
       open.set(node, cancel);

@@ -33,7 +33,7 @@ import { deferredInputs } from '../copies/deferred-inputs.ts';
 import type { Duty, Holds } from '../duties/duty.ts';
 import { Audit, ownersOf, type AuditInit, type Owner } from './audit.ts';
 import { CopyRound, type CopyRoundInit, type RoundResult } from './copy-round.ts';
-import { LiveCopies, type LiveCopiesInit } from './live-copies.ts';
+import { LiveCopies, type Evidence, type LiveCopiesInit } from './live-copies.ts';
 import type { Origins } from './origins.ts';
 import { Shortfall, type ShortBlob } from './shortfall.ts';
 import type { SpreadCopies } from './spread-copies.ts';
@@ -121,7 +121,7 @@ export class Repair implements Duty {
       copied: (blob) => this.#copied(blob),
     };
     this.#audit = new Audit(this.#parts);
-    this.#live = new LiveCopies({ ...init, failed: () => this.#liveCopyFailed() });
+    this.#live = new LiveCopies({ ...init, failed: (evidence) => this.#liveCopyFailed(evidence) });
     this.#triggerBlobs = triggerBlobs(init.state());
     this.#keepChanges = keepChanges(init.state());
   }
@@ -369,7 +369,9 @@ export class Repair implements Duty {
     this.#lastRound = undefined;
   }
 
-  #liveCopyFailed(): void {
+  /** A new blob is retried soon, however often the copies of others have failed. */
+  #liveCopyFailed(evidence: Evidence): void {
+    if (evidence === 'presumed') return this.#auditLater(LIVE_RETRY_MS);
     this.#hasLiveCopyFailed = true;
     this.#auditLater(backoffMs(LIVE_RETRY_MS, AUDIT_EVERY_MS, this.#failedAudits));
   }
