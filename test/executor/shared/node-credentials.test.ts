@@ -59,9 +59,10 @@ test('masks the login of a URL in any variable, and nothing else of it', async (
   };
   Object.assign(process.env, given);
   t.after(() => Object.keys(given).forEach((name) => delete process.env[name]));
+  const variables = Object.keys(given).map((name) => `"$${name}"`);
   const header = `Basic ${Buffer.from('ada:p@ssword').toString('base64')}`;
   const { tail } = await bench(t).run(
-    command(`printenv ${Object.keys(given).join(' ')}; echo ${header} postgres`),
+    command(`printf '%s\\n' ${variables.join(' ')}; echo ${header} postgres`),
   );
   assert.deepEqual(tail.trimEnd().split('\n'), [
     'http://***@proxy.example:3128',
