@@ -32,8 +32,7 @@ export class HistoryChecker implements Checker {
     this.#nodes.add(node);
     const { replica } = node;
     if (!first || replica === undefined) return;
-    if (command?.type === 'archive' && reply?.type === 'ok' && !this.#writes.has(command.write)) {
-      this.#writes.add(command.write);
+    if (command?.type === 'archive' && reply?.type === 'ok' && !this.#isRepeat(command.write)) {
       for (const { cid } of command.added)
         this.#recorded(cid, Math.min(2, replica.raft.config.voters.length));
     }
@@ -48,6 +47,14 @@ export class HistoryChecker implements Checker {
             'lost-segment': this.#isBlind,
           }),
         );
+  }
+
+  /** Notes a write, and returns whether it was applied before. */
+  #isRepeat(write: string | undefined): boolean {
+    if (write === undefined) return false;
+    const isKnown = this.#writes.has(write);
+    this.#writes.add(write);
+    return isKnown;
   }
 
   #recorded(cid: Cid, wanted: number): void {
