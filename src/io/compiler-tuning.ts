@@ -1,6 +1,9 @@
 /**
  * Tunes V8's optimising compilers, which would take a third of a node's CPU in its first bursts. A
- * node's work is spread over hundreds of functions, so few of them repay an early or large compilation.
+ * node's work is spread over hundreds of functions, so few of them repay an early compilation.
+ *
+ * Set only flags that the main thread reads. A change of the limits of inlining crashes a
+ * compilation that is in progress on another thread.
  */
 import { setFlagsFromString } from 'node:v8';
 import { hasTunableGc } from './gc-tuning.ts';
@@ -8,18 +11,12 @@ import { hasTunableGc } from './gc-tuning.ts';
 const DEFAULTS = {
   'invocation-count-for-maglev': 400,
   'invocation-count-for-turbofan': 10_000,
-  'max-inlined-bytecode-size': 460,
-  'max-inlined-bytecode-size-cumulative': 920,
 };
 
 /** A private node usually exits before the optimised code of a lukewarm function has repaid its cost. */
 const FLAGS: Record<'private' | 'lasting', Partial<typeof DEFAULTS>> = {
   private: { 'invocation-count-for-maglev': 5000, 'invocation-count-for-turbofan': 30_000 },
-  lasting: {
-    'invocation-count-for-turbofan': 20_000,
-    'max-inlined-bytecode-size': 120,
-    'max-inlined-bytecode-size-cumulative': 200,
-  },
+  lasting: { 'invocation-count-for-turbofan': 30_000 },
 };
 
 /** This affects the whole process, so do not call it for a node embedded in another program. */
