@@ -12,19 +12,13 @@ import {
   type KnownMentions,
   type Mentions,
 } from '../../pipeline/files/source/variable-mentions.ts';
+import { wasSettled } from '../disk/settled-files.ts';
 
 const VERSION = 1;
 /** The mentions in a cache file count only if it names the same variables. */
 const SEARCHED = SEARCHED_VARIABLES.join(' ');
 /** A cache file is deleted when it has been unused for this long. */
 const KEPT_MS = 30 * 86_400_000;
-/**
- * A file is not cached if it changed less than this long before it was read. Timestamps have a
- * limited resolution, so a second change might leave them the same. `COARSE_TICK_MS` is for file
- * systems with a resolution of one or two seconds.
- */
-const TICK_MS = 100;
-const COARSE_TICK_MS = 2100;
 
 /** The metadata by which a file counts as unchanged. */
 export type FileFacts = Pick<LocalFile, 'file' | 'size' | 'modifiedMs' | 'changedMs' | 'inode'>;
@@ -97,8 +91,7 @@ export class FileHashCache implements KnownMentions {
    * @param readAt The wall-clock time in ms at which reading began.
    */
   note({ file, size, modifiedMs, changedMs, inode }: FileFacts, cid: Cid, readAt: number): void {
-    const tick = changedMs % 1000 === 0 ? COARSE_TICK_MS : TICK_MS;
-    if (readAt - changedMs < tick) return;
+    if (!wasSettled(changedMs, readAt)) return;
     this.#seen.set(file, [size, modifiedMs, changedMs, inode, cid]);
     this.#changed = true;
   }

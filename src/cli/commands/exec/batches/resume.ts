@@ -6,6 +6,7 @@ import { formatCount } from '../../../../core/text/count.ts';
 import { shellQuote } from '../../../../core/text/shell-quote.ts';
 import { isSkeinError, tryOr, usageError } from '../../../../errors.ts';
 import { hashFile } from '../../../../io/blobs/import-file.ts';
+import { wasSettled } from '../../../../io/disk/settled-files.ts';
 import { inParallel } from '../../../../io/in-parallel.ts';
 import { REPLACED_DIRECTORY } from '../../../../core/lib/paths/system-files.ts';
 import { isWithin } from '../../../../pipeline/files/links.ts';
@@ -40,8 +41,6 @@ const DEFINING = [
   'packages',
 ] as const satisfies readonly (keyof ExecFlags)[];
 const CONNECTION = ['api', 'dataDir', 'tlsFingerprint', 'local'] as const;
-/** A file system may round its times down by this much. */
-const CLOCK_SLACK_MS = 2000;
 const START_OVER = 'To run all items, omit --resume.';
 
 export function keyOf({ words, flags }: Command): string {
@@ -200,7 +199,7 @@ export function numbersOf(io: CliIo, batch: Batch, lines: readonly string[] | un
 async function isUnchanged(sent: SentFile, foundMs: number): Promise<boolean> {
   const there = tryOr(() => fs.statSync(sent.path, { bigint: true }), undefined);
   if (there?.isFile() !== true || there.size !== BigInt(sent.size)) return false;
-  const isOld = Number(there.ctimeMs) < foundMs - CLOCK_SLACK_MS;
+  const isOld = wasSettled(Number(there.ctimeNs) / 1e6, foundMs);
   if (isOld && String(there.mtimeNs) === sent.modifiedNs) return true;
   return hasContent(sent.path, sent.cid);
 }

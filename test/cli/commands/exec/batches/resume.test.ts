@@ -123,6 +123,26 @@ test('a changed directory runs again without its earlier results', async (t) => 
   assert.deepEqual([batch.isDone(1), files.map(({ path }) => path)], [false, [edited.path]]);
 });
 
+test('an input is read again only if it changed just before the batch', async (t) => {
+  const { io, stderr } = setUp(t);
+  const path = join(io.cwd, 'a');
+  fs.writeFileSync(path, 'real');
+  const { ctimeMs, mtimeNs } = fs.statSync(path, { bigint: true });
+  // The CID is that of other content, so reading the file causes the warning.
+  const { cid } = await hashFile(import.meta.filename);
+  const file = { path, cid, size: 4, executable: false, modifiedNs: String(mtimeNs) };
+  const warningAfter = async (ageMs: number) => {
+    const batch = new Batch();
+    const tasks = [{ ...layout.tasks[0]!, file }];
+    batch.add({ type: 'run', layout: { ...layout, tasks }, foundMs: Number(ctimeMs) + ageMs });
+    batch.add({ type: 'ended', number: 1, runId: 'run', hasSucceeded: true });
+    await warnOfEditedInputs(io, batch, 'run');
+    return stderr();
+  };
+  assert.match(await warningAfter(20), /a changed while the batch ran/);
+  assert.equal(await warningAfter(200), '');
+});
+
 test('--resume names a changed directory that it does not repeat', async (t) => {
   const { io, stderr } = setUp(t);
   const { batch, write, deliver, find } = await directoryBatch(io);
