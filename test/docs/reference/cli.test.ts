@@ -21,7 +21,7 @@ import {
 const exitMeanings: Readonly<Record<keyof typeof exitCodes, string>> = {
   ok: 'Success. For `run`, `runs rerun`, `runs watch`, `runs wait` and `logs -f`, the run or module succeeded.',
   runFailed:
-    'The run failed or was cancelled, `log check` or `blob verify` found damage, or `logs --grep` found no match.',
+    'The run failed or was cancelled, `log check`, `blob verify` or `restore --check` found damage, or `logs --grep` found no match.',
   usage:
     'The command line, a file or a parameter is invalid, the run or node is unknown, or `logs --grep` could not search some logs.',
   unreachable: 'No node is reachable, or the cluster has no quorum.',

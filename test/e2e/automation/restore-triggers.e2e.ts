@@ -105,9 +105,10 @@ modules: { pay: { effectful: true, run: echo daily >> ${path('paid')} } }`,
         assert.deepEqual(incompleteTriggers, ['bills']);
       }
       writeFileSync(path('older'), await buffer(backupWith([])));
-      const output = await cli('none', 'restore', '--check', path('older'));
-      assert.match(output, /lacks files of trigger bills/);
-      assert.doesNotMatch(output, /intact/);
+      const { code, stdout, stderr } = await runCli(cluster, ['restore', '--check', path('older')]);
+      assert.equal(code, 1);
+      assert.match(stderr, /lacks files of trigger bills/);
+      assert.doesNotMatch(stdout, /intact/);
     });
 
     await step(

@@ -79,10 +79,11 @@ export async function restore(io: CliIo, name: string, flags: RestoreFlags): Pro
   if (flags.check === true) {
     const inspected = await inspectBackup(read(file));
     const { summary } = inspected;
-    const verdict = verdictOf(inspected);
+    const flaw = flawOf(inspected);
+    const verdict = flaw === undefined ? 'is intact' : `is readable, but ${flaw}`;
     line(io.stdout, `The backup of ${summary.createdAt} ${verdict}: ${contents(summary)}.`);
     warn(io, inspected);
-    return damagedCount(inspected) > 0 ? exitCodes.runFailed : exitCodes.ok;
+    return flaw === undefined ? exitCodes.ok : exitCodes.runFailed;
   }
   const dataDir = dataDirOf(io, flags.dataDir);
   const { restoreBackup } = await import('../../../io/backup/restore.ts');
@@ -178,13 +179,13 @@ function damagedCount({ summary, damagedFiles }: Inspected): number {
   return (summary.damagedFiles ?? 0) + damagedFiles;
 }
 
-function verdictOf(inspected: Inspected): string {
-  const { incompleteTriggers = [] } = inspected;
-  if (damagedCount(inspected) > 0) return 'is readable, but some files were damaged';
-  if (incompleteTriggers.length > 0) return 'is readable, but lacks files of triggers';
-  return unexplainedCount(inspected.summary) > 0
-    ? 'is readable, but lacks some files'
-    : 'is intact';
+/** Returns the worst flaw of a readable backup, or undefined if it is intact. */
+function flawOf(inspected: Inspected): string | undefined {
+  const { summary, incompleteTriggers = [] } = inspected;
+  if (damagedCount(inspected) > 0) return 'some files were damaged';
+  if (incompleteTriggers.length > 0) return 'lacks files of triggers';
+  if (unexplainedCount(summary) > 0) return 'lacks some files';
+  return summary.stale ? 'may lack recent changes' : undefined;
 }
 
 /** Counts the missing files that have not expired, and that this backup did not find damaged. */

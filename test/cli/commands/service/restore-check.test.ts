@@ -17,15 +17,34 @@ async function check(t: TestContext, counts: Partial<BackupSummary>) {
 }
 
 test('a backup that lacks only expired files is intact', async (t) => {
-  const { stdout, stderr } = await check(t, { missingFiles: 2, expiredFiles: 2 });
+  const { code, stdout, stderr } = await check(t, { missingFiles: 2, expiredFiles: 2 });
+  assert.equal(code, 0);
   assert.match(stdout, /is intact/);
   assert.match(stderr, /not in the backup: 2\. They have expired\./);
 });
 
-test('a backup that lacks a file that has not expired is not called intact', async (t) => {
-  const { stdout, stderr } = await check(t, { missingFiles: 3, expiredFiles: 2 });
+test('a backup that lacks a file that has not expired fails the check', async (t) => {
+  const { code, stdout, stderr } = await check(t, { missingFiles: 3, expiredFiles: 2 });
+  assert.equal(code, 1);
   assert.match(stdout, /is readable, but lacks some files/);
   assert.match(stderr, /not in the backup: 3\. .* 1 of them may have been .* damaged/);
+});
+
+test('a backup whose files may be on unreachable nodes fails the check', async (t) => {
+  const { code, stderr } = await check(t, { missingFiles: 1, unreachableNodes: ['mini'] });
+  assert.equal(code, 1);
+  assert.match(stderr, /may be on the unreachable nodes: mini/);
+});
+
+test('a backup that has all files is intact, even if a node was unreachable', async (t) => {
+  const { code } = await check(t, { missingFiles: 0, unreachableNodes: ['mini'] });
+  assert.equal(code, 0);
+});
+
+test('a backup that was taken without a quorum fails the check', async (t) => {
+  const { code, stdout } = await check(t, { missingFiles: 0, stale: true });
+  assert.equal(code, 1);
+  assert.match(stdout, /is readable, but may lack recent changes/);
 });
 
 test('a damaged file is counted once', async (t) => {
