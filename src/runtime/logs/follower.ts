@@ -18,7 +18,7 @@ import type { NodeContext } from '../context.ts';
 import { run } from '../flow.ts';
 import { LogAnnotations } from './annotations.ts';
 import type { LogResponse, LogRequests } from './requests.ts';
-import { lastLines, type ReadLogBlob } from './last-lines.ts';
+import { lastLines, type LastLines, type ReadLogBlob } from './last-lines.ts';
 import {
   LOG_LAST_BYTES_MAX,
   LOG_RETRY_MAX_MS,
@@ -30,7 +30,7 @@ import { servicesOf } from './service-view.ts';
 import { partOfTail, placeInBlob, retainedRangeOf, wholeCharacters } from './stored.ts';
 import type { ExecutionLog, ModuleLogs } from './view.ts';
 
-/** After this many searches for the last lines, running executions are read as without `tail`. */
+/** After this many searches for the last lines, an unreadable execution counts as empty. */
 const TAIL_SEARCHES_MAX = 2;
 
 export interface FollowerInit {
@@ -81,6 +81,11 @@ export class LogFollower {
   #isPlaced: boolean;
   /** How often that search has failed because a running execution could not be read. */
   #failedSearches = 0;
+  /**
+   * What that search saw, unless the reader follows. Nothing beyond it is read, because later output
+   * would exceed `tail`.
+   */
+  #searched: { readonly logs: ModuleLogs; readonly ends: LastLines['ends'] } | undefined;
   #next: Next | undefined;
   #retries = 0;
   #idleTold = false;
@@ -177,10 +182,11 @@ export class LogFollower {
     return { ...logs, lastRound: logs.phase === 'succeeded' ? Infinity : this.#lastRound };
   }
 
-  #looked(logs: ModuleLogs): void {
-    if (!this.#isPlaced) return this.#place(logs);
+  #looked(latest: ModuleLogs): void {
+    if (!this.#isPlaced) return this.#place(latest);
     const followed = this.#current;
-    if (followed !== undefined) return this.#goesOn(followed, logs);
+    if (followed !== undefined) return this.#goesOn(followed, latest);
+    const logs = this.#searched?.logs ?? latest;
     const found = logs.executions.find((execution) => this.#wants(execution));
     if (found !== undefined) return this.#begin(found, logs);
     if (logs.final || !this.#init.follow) {
@@ -192,25 +198,24 @@ export class LogFollower {
 
   /** Finds where the last `tail` lines of the log start, and continues reading from there. */
   #place(logs: ModuleLogs): void {
-    const { asks, readBlob, before, tail = 0, wholeTail } = this.#init;
+    const { asks, readBlob, before, follow, tail: lines = 0, wholeTail } = this.#init;
     // The limits on the size and number of logs still bound a whole tail.
     const bytesMax = wholeTail === true ? Infinity : LOG_LAST_BYTES_MAX;
     // An execution may wait for its inputs or copies for long. Only a follower waits with it.
-    const skipsRunning = !this.#init.follow && this.#failedSearches >= TAIL_SEARCHES_MAX;
-    const executions = logs.executions.filter(
-      (execution) => this.#wants(execution) && !(skipsRunning && execution.state === 'running'),
-    );
-    run(lastLines({ asks, readBlob, executions, lines: tail, bytesMax, before }), {
+    const skipsUnreadable = !follow && this.#failedSearches >= TAIL_SEARCHES_MAX;
+    const executions = logs.executions.filter((execution) => this.#wants(execution));
+    run(lastLines({ asks, readBlob, executions, lines, bytesMax, before, skipsUnreadable }), {
       wanted: () => this.#next !== undefined,
-      done: (start) => {
-        if (start instanceof Error) return this.#fail(start);
+      done: (found) => {
+        if (found instanceof Error) return this.#fail(found);
         // If an execution has ended during the search, its log will be recorded shortly.
-        if (start === 'over') {
+        if (found === 'over') {
           this.#failedSearches++;
           return this.#later();
         }
         this.#isPlaced = true;
-        this.#after = laterOf(start, this.#after);
+        this.#after = laterOf(found.start, this.#after);
+        if (!follow) this.#searched = { logs, ends: found.ends };
         this.#looked(logs);
       },
     });
@@ -337,12 +342,14 @@ export class LogFollower {
     const { index = '' } = answer;
     this.#annotations?.addIndex(index);
     if ((this.#annotations?.indexLength ?? 0) > LOG_INDEX_BYTES_MAX) this.#annotations = undefined;
-    if (answer.offset > this.#offset)
+    const bytesLeft = Math.max(0, this.#tailEnd() - this.#offset);
+    if (answer.offset > this.#offset && bytesLeft > 0)
       return this.#part(
         answer.offset,
         new TextEncoder().encode(truncationMarker(answer.offset - this.#offset)),
       );
-    const whole = answer.bytes.subarray(0, wholeCharacters(answer.bytes));
+    const wanted = answer.bytes.subarray(0, bytesLeft);
+    const whole = wanted.subarray(0, wholeCharacters(wanted));
     if (answer.offset === this.#offset && whole.byteLength > 0)
       this.#part(this.#offset + whole.byteLength, whole);
     else if (index !== '') this.#step();
@@ -399,6 +406,7 @@ export class LogFollower {
   }
 
   #read(): void {
+    if (this.#offset >= this.#tailEnd()) return this.#finished();
     const { log, tail } = this.#current!;
     if (log === null) {
       const part = partOfTail(tail, this.#offset);
@@ -424,6 +432,11 @@ export class LogFollower {
     return before?.fence === this.#current?.fence && this.#offset >= (before?.offset ?? Infinity);
   }
 
+  /** Returns the offset at which the requested last lines end in the current execution. */
+  #tailEnd(): number {
+    return this.#searched?.ends.get(this.#current!.fence) ?? Infinity;
+  }
+
   #finished(): void {
     this.#shown.add(this.#current!.fence);
     this.#current = undefined;
@@ -434,10 +447,10 @@ export class LogFollower {
     const { fence, attempt } = this.#current!;
     const offset = this.#offset;
     const { before } = this.#init;
-    const end = before?.fence === fence ? Math.min(next, before.offset) : next;
+    const end = Math.min(next, this.#tailEnd(), before?.fence === fence ? before.offset : Infinity);
     this.#offset = end;
     this.#retries = 0;
-    // Cut the bytes at `before`, unless they are a truncation marker. A marker's length differs
+    // Cut the bytes at that end, unless they are a truncation marker. A marker's length differs
     // from the range of offsets it stands for, so it is kept whole.
     const part = next - offset === bytes.byteLength ? bytes.subarray(0, end - offset) : bytes;
     const output = { type: 'output', fence, attempt, offset, next: end, bytes: part } as const;

@@ -3,6 +3,7 @@
  * no more than a short one. A running execution does not report its log size, so the size is found
  * by exponential and then binary search.
  */
+import type { Fence } from '../../core/lib/ids.ts';
 import type { LogPosition } from '../api.ts';
 import { attempt, wait, type Flow } from '../flow.ts';
 import type { LogResponse, LogRequests } from './requests.ts';
@@ -11,6 +12,7 @@ import { retainedRangeOf, partOfTail, placeInBlob, type RetainedRange } from './
 import type { ExecutionLog } from './view.ts';
 
 const NEWLINE = 0x0a;
+const EMPTY: RetainedRange = { end: 0, cutAt: 0, cut: 0 };
 
 /** Reads a byte range of a stored log, fetching the blob first if this node does not have it. */
 export type ReadLogBlob = (
@@ -29,21 +31,32 @@ export interface LastLinesInit {
   readonly bytesMax: number;
   /** Only lines before this position count; undefined for the whole log. */
   readonly before: LogPosition | undefined;
+  /** Whether a running execution whose size cannot be found counts as empty. */
+  readonly skipsUnreadable: boolean;
+}
+
+export interface LastLines {
+  readonly start: LogPosition;
+  /** The offsets at which the logs of the running executions ended when they were searched. */
+  readonly ends: ReadonlyMap<Fence, number>;
 }
 
 /**
- * Returns the position where the last `lines` lines of the log begin. Returns `over` if an
- * execution ended during the search; the caller must then query the executions again.
+ * Returns where the last `lines` lines of the log are. Returns `over` if a running execution could
+ * not be read, as when it has just ended; the caller must then query the executions again.
  */
-export function* lastLines(init: LastLinesInit): Flow<LogPosition | 'over' | Error> {
+export function* lastLines(init: LastLinesInit): Flow<LastLines | 'over' | Error> {
   const { executions, before } = init;
   let start: LogPosition = before ?? { fence: 0, offset: 0 };
   let left = { lines: init.lines, bytes: init.bytesMax };
+  const ends = new Map<Fence, number>();
   for (const [at, execution] of executions.toReversed().entries()) {
     const { fence } = execution;
-    const kept = yield* keptNow(init, execution);
+    const measured = yield* keptNow(init, execution);
+    const kept = measured === 'over' && init.skipsUnreadable ? EMPTY : measured;
     if (kept === 'over' || kept instanceof Error) return kept;
     const end = before?.fence === fence ? Math.min(before.offset, kept.end) : kept.end;
+    if (execution.state === 'running') ends.set(fence, end);
     if (at === 0) start = { fence, offset: end };
     if (left.lines <= 0 || left.bytes <= 0) break;
     const found = yield* within(init, execution, { ...kept, end }, left);
@@ -51,7 +64,7 @@ export function* lastLines(init: LastLinesInit): Flow<LogPosition | 'over' | Err
     start = { fence, offset: found.offset };
     left = found;
   }
-  return start;
+  return { start, ends };
 }
 
 interface Left {
@@ -103,7 +116,7 @@ function* keptNow(
   init: LastLinesInit,
   execution: ExecutionLog,
 ): Flow<RetainedRange | 'over' | Error> {
-  if (execution.state === 'lost') return { end: 0, cutAt: 0, cut: 0 };
+  if (execution.state === 'lost') return EMPTY;
   if (execution.state === 'ended') return retainedRangeOf(execution);
   const head = yield* endFrom(init, execution, 0);
   if (head === 'over') return head;

@@ -19,17 +19,27 @@ interface Printed {
   readonly cut: number;
 }
 
+const ABSENT: LogResponse = { offset: 0, bytes: new Uint8Array(0), over: true };
+
 /** A module with several executions, read from a node that has none of its log in memory. */
 class Lab {
   bytesRead = 0;
   /** Replaces the responses of the node that runs the module. */
   respond: (() => LogResponse | undefined) | undefined;
-  readonly #printed: readonly Printed[];
-  readonly #bytes: readonly Buffer[];
+  /** Called whenever the reader has received an event. */
+  onEvent: (() => void) | undefined;
+  isFinal = false;
+  #printed: readonly Printed[] = [];
+  #bytes: readonly Buffer[] = [];
   /** The logs as stored blobs. */
-  readonly #stored: readonly Buffer[];
+  #stored: readonly Buffer[] = [];
 
   constructor(printed: readonly Printed[]) {
+    this.print(printed);
+  }
+
+  /** Replaces the executions and their output. */
+  print(printed: readonly Printed[]): void {
     this.#printed = printed;
     this.#bytes = printed.map(({ text }) => Buffer.from(text));
     this.#stored = printed.map(({ cut }, at) => {
@@ -57,7 +67,7 @@ class Lab {
           runId: 'run' as RunId,
           module: 'm',
           phase: 'running',
-          final: false,
+          final: this.isFinal,
           executions: this.#printed.map((_, at) => this.#execution(at)),
         }),
       readBlob: ({ cid }, from, length, done) => {
@@ -77,6 +87,7 @@ class Lab {
       follower.next((error, event) => {
         assert.equal(error, undefined);
         events.push(event!);
+        this.onEvent?.();
       });
       fake.pass(1000);
       assert.ok(events.length > count, 'the reader waits');
@@ -119,7 +130,7 @@ class Lab {
     _wait: boolean,
     done: (answer: LogResponse) => void,
   ): (() => void) => {
-    const { cut } = this.#printed[fence - 1]!;
+    const { cut, state } = this.#printed[fence - 1]!;
     const cutAt = this.#cutAt(fence - 1);
     const isGone = cut > 0 && offset >= cutAt && offset < cutAt + cut;
     const from = isGone ? cutAt + cut : offset;
@@ -130,7 +141,7 @@ class Lab {
       Math.min(from + LOG_PIECE_BYTES, border, end),
     );
     this.bytesRead += bytes.byteLength;
-    done({ over: false, offset: from, bytes });
+    done(state === 'running' ? { over: false, offset: from, bytes } : ABSENT);
     return () => undefined;
   };
 }
@@ -243,9 +254,8 @@ test('tailing a module log reports every execution, including lost ones', () => 
 });
 
 test('tailing does not wait for an execution that has not begun, or whose node is silent', () => {
-  const absent = { offset: 0, bytes: new Uint8Array(0), over: true };
   for (const [response, types] of [
-    [absent, ['execution', 'output', 'execution', 'end']],
+    [ABSENT, ['execution', 'output', 'execution', 'end']],
     [undefined, ['execution', 'output', 'execution', 'lost', 'end']],
   ] as const) {
     const lab = new Lab([
@@ -261,4 +271,39 @@ test('tailing does not wait for an execution that has not begun, or whose node i
     const output = events.flatMap((event) => (event.type === 'output' ? [event.bytes] : []));
     assert.equal(Buffer.concat(output).toString(), 'three\n');
   }
+});
+
+for (const state of ['running', 'ended'] as const) {
+  test(`tailing omits an execution that becomes readable only after the search (${state})`, () => {
+    const first: Printed = { state: 'ended', text: 'one\ntwo\n', cut: 0 };
+    const lab = new Lab([first, { state: 'running', text: '', cut: 0 }]);
+    lab.respond = () => ABSENT;
+    lab.onEvent = () => {
+      lab.respond = undefined;
+      lab.print([first, { state, text: lines(1000, 9), cut: 0 }]);
+    };
+    assert.equal(textOf(lab.read({ tail: 1 })), 'two\n');
+  });
+
+  test(`tailing omits what is printed after the search, and is then not final (${state})`, () => {
+    const lab = new Lab([{ state: 'running', text: lines(5, 9), cut: 0 }]);
+    lab.onEvent = () => {
+      const grown: Printed = { state, text: lines(1000, 9), cut: 0 };
+      lab.print([grown, grown]);
+      lab.isFinal = state === 'ended';
+    };
+    const events = lab.read({ tail: 2 });
+    assert.equal(textOf(events), '000000003\n000000004\n');
+    assert.deepEqual(events.at(-1), { type: 'end', phase: 'running', final: false });
+  });
+}
+
+test('tailing finds the last lines of an execution that becomes readable at the last search', () => {
+  const lab = new Lab([{ state: 'running', text: lines(1000, 9), cut: 0 }]);
+  let refusals = 0;
+  lab.respond = () => {
+    if (++refusals === 2) lab.respond = undefined;
+    return ABSENT;
+  };
+  assert.equal(textOf(lab.read({ tail: 1 })), '000000999\n');
 });
