@@ -105,7 +105,7 @@ test('the web UI describes each cluster problem and its effect on runs', () => {
     [
       'offline|c is offline|2 of 3 nodes online|c is offline|Runs continue on a and b. Check its power and network. It will rejoin automatically.|If it will not return: `skein node remove c`',
       "warning|Taking over in 7s|Can't reach b|Can't reach b. This node takes over in 7 seconds.|No new modules start until then.",
-      "warning|On its own in 1s|1 of 3 nodes reachable|Can't reach b or c. This node continues alone in 1 second.|It will accept new runs. Earlier runs wait for the other nodes.",
+      "warning|On its own in 1s|1 of 3 nodes reachable|Can't reach b or c. This node accepts new runs in 1 second.|It leaves earlier runs and schedules to the other nodes.",
       "warning|Reconnecting…|1 of 3 nodes reachable|Can't reach b or c|No new modules start until a majority of the voters has elected a leader.",
       'offline|b is offline|1 of 2 nodes online|b is offline. This node has taken over.|Runs continue on a. Exclusive modules that may still be running on b are on hold.|If it is running, check the network and the cluster key: `skein doctor`|Once you have checked that it is off: `skein node vouch b`',
       'warning|2 nodes online|Merging…|b is back online|The two sides are merging.',

@@ -220,8 +220,8 @@ function withoutQuorum({ offline, takeover, isStalled, lacksLog }: HealthFacts):
     ]);
   const wait = formatCount(Math.max(1, Math.ceil(takeover.inMs / 1000)), 'second');
   return takeover.yields
-    ? warning('no-quorum', `${lost}. This node continues alone in ${wait}.`, [
-        'It will accept new runs. Earlier runs wait for the other nodes.',
+    ? warning('no-quorum', `${lost}. This node accepts new runs in ${wait}.`, [
+        'It leaves earlier runs and schedules to the other nodes.',
       ])
     : warning('no-quorum', `${lost}. This node takes over in ${wait}.`, [
         'No new modules start until then.',

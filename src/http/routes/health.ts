@@ -95,6 +95,6 @@ function readiness(cluster: ClusterStatus): Check[] {
     },
   ];
   if (cluster.cutOff !== true) return checks;
-  const message = 'the node is cut off, and continues alone when a client writes';
+  const message = 'the node is cut off; it accepts new runs, and does not continue earlier ones';
   return checks.map((check) => (check.name === 'joined' ? check : { ...check, ok: true, message }));
 }

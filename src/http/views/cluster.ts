@@ -263,7 +263,7 @@ export const statusSchema = z
     quorum: z.boolean().meta({ description: 'Whether the node accepts writes. See also `cutOff`' }),
     cutOff: z.literal(true).exactOptional().meta({
       description:
-        'Set while the node waits for the other side of a partition without a leader. It answers reads from its last known state, and the first write makes it continue alone',
+        'Set while the node waits for the other side of a partition without a leader. It answers reads from its last known state, and accepts new runs, but does not continue earlier ones',
     }),
     lossesTolerated: count,
     advice: z.string().meta({ description: 'Which nodes can fail now, as readable text' }),

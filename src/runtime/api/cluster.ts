@@ -199,7 +199,7 @@ export interface ClusterStatus {
   readonly quorum: boolean;
   /**
    * Set while the node waits for the other side of a partition without a leader. It answers reads
-   * from its last known state, and the first write makes it continue alone.
+   * from its last known state, and accepts new runs, but does not continue earlier ones.
    */
   readonly cutOff?: true;
   /** How many more voters can fail before quorum is lost. */

@@ -117,7 +117,7 @@ export class CutOff {
       this.#context.note(
         'warn',
         'cut-off',
-        'this node is cut off from the other voters; it waits for them, and continues alone only if a client writes',
+        'this node is cut off from the other voters; it accepts new runs, and leaves earlier runs and schedules to them',
       );
       this.#hooks.changed();
     });

@@ -41,7 +41,8 @@ const cases: readonly (readonly [Partial<HealthFacts>, string, RegExp?])[] = [
   ],
   [
     { quorum: false, offline: offline('c', 'd'), takeover: { inMs: 0, yields: true } },
-    "warning: Can't reach c or d. This node continues alone in 1 second.",
+    "warning: Can't reach c or d. This node accepts new runs in 1 second.",
+    /leaves earlier runs and schedules to the other nodes/,
   ],
   [
     { online: ['a'], offline: offline('c'), apart: { names: ['c'], yields: false } },

@@ -118,7 +118,7 @@ test('a waiting node names the old one in its status, and when it fails a reques
 
     const { health, advice } = clusterStatus(runtime);
     assert.match(health.summary, cause);
-    assert.doesNotMatch([advice, ...health.details].join(), /cluster recover|continues without/);
+    assert.doesNotMatch([advice, ...health.details].join(), /cluster recover|accepts new runs/);
 
     const errors: Array<SkeinError | undefined> = [];
     upgrade.call(standby, () => runtime.read('runs', {}, true, (error) => errors.push(error)));

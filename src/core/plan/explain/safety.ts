@@ -101,7 +101,7 @@ function queueSafety(seats: ClusterCounts): Safety {
       losses:
         takeoverMs === undefined
           ? 'this node cannot reach a quorum, and waits for the other nodes'
-          : `this node cannot reach a quorum; if that lasts ${Math.ceil(takeoverMs / 1000)} s, it continues without the other nodes`,
+          : `this node cannot reach a quorum; if that lasts ${Math.ceil(takeoverMs / 1000)} s, it accepts new runs without the other nodes`,
       safer: '',
     };
   if (voters === 0)
