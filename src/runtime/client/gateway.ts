@@ -10,20 +10,21 @@ import type { Json, Reply, RunSpec } from '../../core/cell/spec/types.ts';
 import { mutant } from '../../core/lib/mutants.ts';
 import { errorMessage, SkeinError, type ErrorCode } from '../../errors.ts';
 import { RUN_BYTES_MAX } from '../../protocol/limits.ts';
-import type {
-  ClientRequest,
-  LeaderHint,
-  WorkMessage,
-  WriteRequest,
-} from '../../protocol/messages.ts';
+import type { ClientRequest, LeaderHint, WriteRequest } from '../../protocol/messages.ts';
 import { encodeSpecInSlices, type EncodedSpec } from '../../protocol/spec-codec.ts';
 import type { Actor } from '../../records/access.ts';
 import type { NodeContext } from '../context.ts';
-import type { Routine } from '../routine.ts';
 import { inTurns } from '../turns.ts';
 import { Admission, type Start } from './admission/admission.ts';
 import { laneOf } from './admission/lane-of.ts';
 import { Assembler } from './assembler.ts';
+import {
+  Attempts,
+  stopping,
+  type Answer,
+  type AttemptsHooks,
+  type NewAttempt,
+} from './attempts.ts';
 import { forward } from './forward.ts';
 import type { ReadFloor } from './read-floor.ts';
 import {
@@ -38,17 +39,12 @@ import { isClientQuery, isClientWrite } from './request-origin.ts';
 import { mayHaveEffects, UnansweredRuns } from './unanswered-runs.ts';
 import type { WriteOptions } from '../api/requests.ts';
 import { parseJsonInSlices } from '../../core/lib/json-slices.ts';
-import { TURN_MS_MAX, type Slice } from '../../core/lib/slice.ts';
+import type { Slice } from '../../core/lib/slice.ts';
 import { requestProblem } from '../../protocol/read-back.ts';
 import { requestKeysOf } from '../../protocol/client-request.ts';
 
 /** The maximum size of a read response. It is enough for a run of 100,000 modules. */
 const ANSWER_BYTES_MAX = 256 * 1024 * 1024;
-/** The maximum number of requests in flight from this node, without those that await admission. */
-const REQUESTS_MAX = 10_000;
-const RETRY_MS = 100;
-/** After an election, all requests are due at once. */
-const RESENDS_PER_TURN_MAX = 100;
 
 type Submitted = Parameters<typeof laneOf>[1];
 
@@ -56,19 +52,8 @@ const NOT_SUBMITTED: Submitted = { name: '', bytes: new Uint8Array(0) };
 
 const decoder = new TextDecoder();
 
-export interface GatewayHooks extends RequestHandlerHooks {
-  /** Returns this node's cell and its last known leader. */
-  target(): { readonly cell: CellId | ''; readonly node: NodeId | '' };
+export interface GatewayHooks extends RequestHandlerHooks, AttemptsHooks {
   hinted(hint: LeaderHint): void;
-  /**
-   * Whether this node has been without a quorum for so long that timeouts are reported as
-   * NO_QUORUM.
-   */
-  stalled(): boolean;
-  /** Returns why this node may not convert its old log yet, or ''. */
-  upgradeWait(): string;
-  /** Returns the cut-off member that stands in for the leader, or ''. */
-  standIn(): NodeId | '';
   /** Whether this node has a leader, and no other cell may be continuing the same runs. */
   isUndivided(): boolean;
   /** Whether this side lacks the run of a request key, and leaves the runs of `cell` to others. */
@@ -83,55 +68,23 @@ export type IsAbandoned = WriteOptions['isAbandoned'];
 
 export type GatewayDone<T> = (error: SkeinError | undefined, value?: T) => void;
 
-/**
- * The state of a request after a response. `finished`: it is complete. `waiting`: more of the
- * response is expected. `again`: the target cannot answer now, so the request is retried.
- */
-type Progress = 'finished' | 'waiting' | 'again';
-
-interface Attempt {
-  /** Sends the request. Returns false if it cannot be sent now. */
-  send(id: number, node: NodeId, cell: CellId): boolean;
-  /** Whether the request may go to a member that stands in for the leader. */
-  readonly isFromClient: boolean;
-  /** Handles a response. */
-  answered(from: NodeId, message: WorkMessage): Progress;
-  fail(error: SkeinError): void;
-  readonly timer: RequestTimer;
-  /** The nodes that the request was sent to. Responses from any other node are ignored. */
-  readonly asked: Set<NodeId>;
-  node: NodeId | '';
-  awaitsAdmission: boolean;
-}
-
-type NewAttempt = Omit<Attempt, 'node' | 'asked' | 'awaitsAdmission'>;
-
 export class Gateway {
   readonly #context: NodeContext;
   readonly #hooks: GatewayHooks;
-  readonly #attempts = new Map<number, Attempt>();
+  readonly #attempts: Attempts;
   /** Local reads in progress, by requester and ID, so that a retry does not restart a long read. */
   readonly #answering = new Set<string>();
-  readonly #retries: Routine;
-  /** The IDs of the requests to resend, in this turn or the next ones. */
-  readonly #due = new Set<number>();
   readonly #admission: Admission;
   readonly #unanswered = new UnansweredRuns();
   /** Handles the requests that other nodes forward to this one. */
   readonly desk: RequestHandler;
-  #id: number;
-  #stopped = false;
 
   constructor(context: NodeContext, hooks: GatewayHooks) {
     this.#context = context;
     this.#hooks = hooks;
-    this.#id = context.firstId();
     this.#admission = new Admission(context);
+    this.#attempts = new Attempts(context, hooks, this.#admission);
     this.desk = new RequestHandler(context, hooks);
-    this.#retries = context.routine(
-      () => RETRY_MS,
-      () => this.#retry(),
-    );
   }
 
   submit(
@@ -188,7 +141,7 @@ export class Gateway {
 
   /** Returns a new request ID that is unique on this node. */
   newId(): number {
-    return ++this.#id;
+    return this.#attempts.newId();
   }
 
   /** Starts a new run from a finished one. */
@@ -240,23 +193,27 @@ export class Gateway {
     const { bytes } = submitted;
     const lane = laneOf(request, submitted);
     if (lane === undefined) {
-      const id = this.#register(this.#writeAttempt(request, bytes, timeoutMs, done, isAbandoned));
-      if (id !== undefined) this.#sendFirst(id);
+      const id = this.#attempts.register(
+        this.#writeAttempt(request, bytes, timeoutMs, done, isAbandoned),
+      );
+      if (id !== undefined) this.#attempts.sendFirst(id);
       return;
     }
     const start: Start = {
       lane,
       batch: isAbandoned ?? request,
       size: 'jobs' in request ? request.jobs.length : 1,
-      send: () => this.#sendFirst(id!),
+      send: () => this.#attempts.sendFirst(id!),
       refuse: (error) => void (this.#attempts.delete(id!) && done(error)),
-      timeOut: () => this.#timeOut(id!),
+      timeOut: () => this.#attempts.timeOut(id!),
     };
     const ended: GatewayDone<Reply> = (error, reply) => {
       this.#admission.ended(start, error === undefined);
       done(error, reply);
     };
-    const id = this.#register(this.#writeAttempt(request, bytes, timeoutMs, ended, isAbandoned));
+    const id = this.#attempts.register(
+      this.#writeAttempt(request, bytes, timeoutMs, ended, isAbandoned),
+    );
     if (id !== undefined) this.#admission.add(start);
   }
 
@@ -292,7 +249,7 @@ export class Gateway {
         }
         if (node === this.#context.self) {
           this.desk.perform(request, bytes, { from: node, id, isNewer: false }, (reply) => {
-            if (reply === undefined || isMoving(reply)) this.#again(id);
+            if (reply === undefined || isMoving(reply)) this.#attempts.again(id);
             else if (this.#attempts.delete(id)) finish(reply);
           });
           return true;
@@ -324,7 +281,7 @@ export class Gateway {
             if (known instanceof SkeinError) {
               this.#attempts.delete(id);
               done(known);
-            } else if (!send(known)) this.#again(id);
+            } else if (!send(known)) this.#attempts.again(id);
           },
         );
         return true;
@@ -386,7 +343,7 @@ export class Gateway {
     let asksStandIn = false;
     const isOld = (index: LogIndex): boolean => !asksStandIn && index < floor.of(asked);
     const timer = new RequestTimer(this.#context, timeoutMs);
-    const registered = this.#register({
+    const registered = this.#attempts.register({
       timer,
       isFromClient: isClientQuery(query),
       send: (id, node, cell) => {
@@ -400,7 +357,7 @@ export class Gateway {
         this.#answering.add(key);
         this.#hooks.answer(query, argument, strong, (answer) => {
           this.#answering.delete(key);
-          if (answer === undefined || isOld(answer.index)) this.#again(id);
+          if (answer === undefined || isOld(answer.index)) this.#attempts.again(id);
           else if (!this.#attempts.delete(id)) return;
           else {
             floor.raise(cell, answer.index);
@@ -442,142 +399,15 @@ export class Gateway {
       },
       fail: (error) => done(error),
     });
-    if (registered !== undefined) this.#sendFirst(registered);
+    if (registered !== undefined) this.#attempts.sendFirst(registered);
   }
 
-  // ── Attempts ───────────────────────────────────────────────────────────────────────────────────────────────────
-
-  /** Returns the request's ID, or undefined if it has failed. Its timeout runs from now on. */
-  #register(attempt: NewAttempt): number | undefined {
-    if (this.#stopped) {
-      attempt.fail(stopping());
-      return undefined;
-    }
-    if (this.#attempts.size - this.#admission.waiting >= REQUESTS_MAX) {
-      attempt.fail(
-        new SkeinError(
-          'LIMIT_EXCEEDED',
-          `too many requests are in progress on this node (the limit is ${REQUESTS_MAX}); try again later`,
-        ),
-      );
-      return undefined;
-    }
-    const id = ++this.#id;
-    this.#attempts.set(id, { ...attempt, node: '', asked: new Set(), awaitsAdmission: true });
-    this.#retries.wake();
-    return id;
-  }
-
-  #sendFirst(id: number): void {
-    const attempt = this.#attempts.get(id);
-    if (attempt === undefined) return;
-    attempt.awaitsAdmission = false;
-    this.#try(id, attempt);
-  }
-
-  #targetOf({ isFromClient }: Attempt): ReturnType<GatewayHooks['target']> {
-    const target = this.#hooks.target();
-    const standIn = this.#hooks.standIn();
-    return standIn === '' ? target : { cell: target.cell, node: isFromClient ? standIn : '' };
-  }
-
-  #try(id: number, attempt: Attempt): void {
-    const { cell, node } = this.#targetOf(attempt);
-    attempt.node = '';
-    attempt.timer.attempted();
-    // Wait until the leader is connected, because its protocol level determines which requests it
-    // supports.
-    if (cell === '' || node === '' || !this.#context.isConnected(node)) return;
-    attempt.node = node;
-    attempt.asked.add(node);
-    if (!attempt.send(id, node, cell)) attempt.node = '';
-  }
-
-  /** Marks a request for the next retry round, after its target could not handle it. */
-  #again(id: number): void {
-    const attempt = this.#attempts.get(id);
-    if (attempt !== undefined) attempt.node = '';
-  }
-
-  /** Resends or times out pending requests. Returns whether any remain. */
-  #retry(): boolean {
-    // A wait for the cluster key that has lasted this long needs the user, who should learn of it.
-    const { keyWait, startedAt, timing } = this.#context;
-    const isStuck = keyWait.isWaiting && this.#context.now() - startedAt > timing.stalledMs;
-    const isResending = this.#due.size > 0;
-    this.#admission.failOverdue();
-    for (const [id, attempt] of this.#attempts) {
-      const isPending = this.#isPending(attempt);
-      if (isStuck || attempt.timer.hasExpired(isPending)) this.#timeOut(id);
-      else if (!attempt.awaitsAdmission && (!isPending || attempt.timer.isResendDue))
-        this.#due.add(id);
-    }
-    if (!isResending) this.#resend();
-    return this.#attempts.size > 0;
-  }
-
-  /** Whether the current leader has the request, and has not rejected it. */
-  #isPending(attempt: Attempt): boolean {
-    return attempt.node !== '' && attempt.node === this.#targetOf(attempt).node;
-  }
-
-  #resend(): void {
-    const endsAt = this.#context.now() + TURN_MS_MAX;
-    let sent = 0;
-    for (const id of this.#due) {
-      if (sent === RESENDS_PER_TURN_MAX || this.#context.now() > endsAt)
-        return void this.#context.after(0, () => this.#resend());
-      this.#due.delete(id);
-      const attempt = this.#attempts.get(id);
-      if (attempt === undefined) continue;
-      this.#try(id, attempt);
-      if (attempt.node !== '') sent++;
-    }
-  }
-
-  #timeOut(id: number): void {
-    const attempt = this.#attempts.get(id);
-    this.#attempts.delete(id);
-    attempt?.timer.cancel();
-    attempt?.fail(this.#gaveUp());
-  }
-
-  #gaveUp(): SkeinError {
-    if (this.#context.keyWait.isWaiting) return this.#context.keyWait.refusal();
-    const upgradeWait = this.#hooks.upgradeWait();
-    if (this.#hooks.stalled() && upgradeWait !== '')
-      return new SkeinError('NO_QUORUM', `no quorum: the upgrade waits, because ${upgradeWait}`, {
-        hint: 'Stop every old node, install the new version on it, and start it again.',
-      });
-    if (this.#hooks.stalled())
-      return new SkeinError(
-        'NO_QUORUM',
-        'no quorum: a majority of the voters is unreachable, so writes cannot be committed; retry with the same request key',
-      );
-    return new SkeinError(
-      'NO_LEADER',
-      'no leader responded in time, so the request may or may not have been recorded; retry with the same request key',
-      // Clients then keep repeating the request, as they do after a refusal.
-      this.#admission.isOverloaded ? { retryable: true } : {},
-    );
-  }
-
-  answered(
-    from: NodeId,
-    message: Extract<WorkMessage, { type: 'forwardReply' | 'readReply' }>,
-  ): void {
-    const attempt = this.#attempts.get(message.id);
-    if (attempt === undefined || !attempt.asked.has(from)) return;
-    const progress = attempt.answered(from, message);
-    if (progress === 'finished') this.#attempts.delete(message.id);
-    else if (progress === 'again') attempt.node = '';
-    if (progress !== 'waiting') attempt.timer.cancel();
+  answered(from: NodeId, message: Answer): void {
+    this.#attempts.answered(from, message);
   }
 
   stop(): void {
-    this.#stopped = true;
-    for (const attempt of this.#attempts.values()) attempt.fail(stopping());
-    this.#attempts.clear();
+    this.#attempts.stop();
   }
 }
 
@@ -625,10 +455,6 @@ function acceptedElsewhere(): SkeinError {
       hint: 'Wait until the network is back, or use a new request key to run it here, which may repeat its effects.',
     },
   );
-}
-
-function stopping(): SkeinError {
-  return new SkeinError('NODE_STOPPING', 'the node is shutting down');
 }
 
 /**
