@@ -19,39 +19,74 @@ interface Inflight {
 export class Progress {
   readonly member: MemberId;
   state: 'probe' | 'replicate' | 'snapshot' = 'probe';
-  /** Highest index known to be synced on the follower. */
+  /**
+   * The highest index known to be synced on the follower.
+   * Invariant: it is at most the leader's last index, and only `regressed` lowers it.
+   */
   matchIndex: LogIndex = 0;
+  /**
+   * The index of the next entry to send. In `replicate`, the entries between `matchIndex` and this
+   * one have been sent but not acknowledged.
+   * Invariant: `matchIndex < nextIndex` in `replicate`.
+   */
   nextIndex: LogIndex;
-  /** The commit index in the most recent Append to this follower. */
+  /**
+   * The commit index in the most recent Append to this follower, or -1 before the first.
+   * Invariant: it never falls, and is at most the leader's commit index. It may exceed `matchIndex`.
+   */
   sentCommit: LogIndex = -1;
   /**
    * Whether an Append sent in the `probe` state is still unanswered. No further entries are sent
-   * until the reply arrives.
+   * until the reply arrives. It has no meaning in the other states.
    */
   probeSent = false;
   /**
    * The sequence number (`round`) of the first Append that probed the current `nextIndex`.
-   * Rejections of earlier Appends are stale.
+   * Rejections of earlier Appends are stale. After `becomeProbe`, it is Infinity until that Append
+   * is sent.
    */
   probeRound = 0;
-  /** The highest Append sequence number (`round`) that the follower has replied to. */
+  /**
+   * The highest Append sequence number (`round`) that the follower has replied to.
+   * Invariant: it never falls, and is at most the leader's `round`.
+   */
   ackedRound = 0;
+  /**
+   * When the newest Append that the follower has accepted or rejected was sent.
+   * Invariant: it never falls, and is never in the future. The leader lease depends on this.
+   */
   lastAckedSentAt = -Infinity;
+  /** When the last acknowledged `#tip` was sent. The follower has the whole log of that time. */
   caughtUpAt = -Infinity;
+  /** When a snapshot was last requested for the follower. It has a meaning only in `snapshot`. */
   snapshotAskedAt = -Infinity;
-  /** A lower bound on the index of the snapshot that the follower is receiving. */
+  /**
+   * A lower bound on the index of the snapshot that the follower is receiving.
+   * Invariant: it does not change while the state is `snapshot`.
+   */
   snapshotFrom: LogIndex = 0;
   /**
    * Set once the member has been removed. It still receives the log up to `index`, the
    * configuration entry that removes it. Sending stops at time `until` in any case.
+   * Invariant: once set, it never changes. A member that is added again gets a new record.
    */
   leaves: { readonly index: LogIndex; readonly until: number } | undefined;
   /** Whether an alarm has already been raised because the follower's log shrank. */
   alarmed = false;
+  /**
+   * The unacknowledged Appends that have entries, in ascending order of `lastIndex`.
+   * Invariant: it is empty outside `replicate`, and has at most `INFLIGHT_APPENDS_MAX` items.
+   */
   #inflight: Inflight[] = [];
+  /** Invariant: it is the sum of the `bytes` in `#inflight`. */
   #inflightBytes = 0;
+  /**
+   * The window. Nothing is added to a full one, but the Append that fills it may exceed it.
+   * Invariant: `INFLIGHT_BYTES_MIN <= #bytesMax <= INFLIGHT_BYTES_MAX`.
+   */
   #bytesMax = INFLIGHT_BYTES_MIN;
   #resizedAt = -Infinity;
+  /** The Append that `sentTip` has recorded, until it is acknowledged. */
   #tip: { readonly index: LogIndex; readonly sentAt: number } | undefined;
 
   constructor(member: MemberId, nextIndex: LogIndex) {
