@@ -288,7 +288,7 @@ export const runOccasion = struct({
   /** The ID of the occasion. It is '' for a rerun whose occasion is not known. */
   id: text(OCCASION_LENGTH_MAX),
   subject,
-  /** Tells separate work of one trigger apart (`src/features/triggers/core/occasions/subject.ts`). */
+  /** Tells separate work of one trigger apart (`src/core/cell/occasions/subject.ts`). */
   work: name,
   /** Whether the run waits for earlier runs of its trigger. It overrides `queued` of the trigger. */
   queued: flag,
