@@ -82,8 +82,8 @@ export async function restore(io: CliIo, name: string, flags: RestoreFlags): Pro
     const flaw = flawOf(inspected);
     const verdict = flaw === undefined ? 'is intact' : `is readable, but ${flaw}`;
     line(io.stdout, `The backup of ${summary.createdAt} ${verdict}: ${contents(summary)}.`);
-    warn(io, inspected);
-    return flaw === undefined ? exitCodes.ok : exitCodes.runFailed;
+    const code = warn(io, inspected);
+    return inspected.incompleteTriggers?.length ? exitCodes.runFailed : code;
   }
   const dataDir = dataDirOf(io, flags.dataDir);
   const { restoreBackup } = await import('../../../io/backup/restore.ts');

@@ -49,7 +49,7 @@ export type BackupFlags = FlagsOf<typeof backupOptions>;
 
 export const restoreOptions = {
   '--data-dir <dir>': `Use this data directory (${DATA_DIR_DEFAULT})`,
-  '--check': 'Verify the file and change nothing. Exit with 1 unless the backup is intact',
+  '--check': 'Verify the file and change nothing',
   '--rehearse': 'Create an isolated node that fires no triggers and notifies nobody',
 };
 
