@@ -140,7 +140,12 @@ export interface FireRequest extends Pick<SubmitOptions, 'by' | 'isAbandoned'> {
   /** The version of the trigger that the caller acted on. */
   readonly version: string;
   /** An occasion starts at most one run. `id` is any text, such as the ID of a delivery. */
-  readonly occasion: { readonly kind: Exclude<TriggerKind, 'schedule'>; readonly id: string };
+  readonly occasion: {
+    readonly kind: Exclude<TriggerKind, 'schedule'>;
+    readonly id: string;
+    /** Whether the sender of a delivery has chosen `id`, which then lasts for `keep-keys`. */
+    readonly hasOwnId?: boolean;
+  };
   /** @default the stored run */
   readonly spec?: RunSpec;
   /** Set if `spec` is just the stored run of a task with these settings. The job may then be stored. */

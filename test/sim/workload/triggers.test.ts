@@ -8,6 +8,7 @@ import { merge, pairOf, partition, TWO_NODES } from '../../../sim/scenarios/apar
 import { Scene } from '../../../sim/scenarios/scene.ts';
 import type { SimNode } from '../../../sim/sim-node.ts';
 import { scheduledRun, TriggerClient } from '../../../sim/workload/triggering.ts';
+import { LEVEL, LEVEL_MIN } from '../../../src/core/cell/spec/level.ts';
 import type { TriggerApi } from '../../../src/runtime/api.ts';
 import { createNodeApi } from '../../../src/runtime/node-api.ts';
 import { within } from '../../runtime/within.ts';
@@ -105,6 +106,23 @@ test('a schedule that is committed during a takeover applies from the time it wa
   const { time } = runs()[0]!.spec.trigger!;
   assert.ok(writtenAt < time && time < resentAt, `${writtenAt} ${time} ${resentAt}`);
   assert.equal(scene.cluster.violation, undefined);
+});
+
+test("every member keeps a delivery's ID, unless the cell is at the previous level", async () => {
+  for (const level of [LEVEL_MIN, LEVEL]) {
+    const { scene, on } = stage({ nodes: 3, level });
+    const nodes = scene.three();
+    const follower = scene.others(scene.leader)[0]!;
+    const trigger = await on(follower, (triggers) => triggers.put('t', definition));
+    const occasion = { kind: 'webhook', id: 'order-1', hasOwnId: true } as const;
+    await on(follower, (triggers) =>
+      triggers.fire({ trigger, version: trigger.version, occasion }),
+    );
+    scene.run(1000);
+    for (const node of nodes)
+      assert.equal(scene.replica(node).state.backlog.keptKeys.size, Number(level === LEVEL));
+    assert.equal(scene.cluster.violation, undefined);
+  }
 });
 
 test('a webhook delivery sent to two nodes starts only one run', async () => {

@@ -87,6 +87,8 @@ const write = trailing(name);
 const audit = trailing(change);
 /** The ID of the run whose task starts the job. */
 const parent = added(11, text(WIRE_NAME_LENGTH_MAX, 1));
+/** Set if the occasion is an ID that the sender of a delivery has chosen, and not its body. */
+const hasOwnId = added(11, flag);
 
 /** Gives the run idempotency keys that are derived from its ID. Only a stored log has it. */
 const legacyKeys = trailing(flag);
@@ -705,6 +707,7 @@ export const commands = {
       storeFrom: trailing(count),
       parent,
       shift,
+      hasOwnId,
     },
     request: {
       position: 15,
@@ -715,6 +718,7 @@ export const commands = {
         push: trailing(pushedRef),
         job,
         parent,
+        hasOwnId,
       },
     },
   },

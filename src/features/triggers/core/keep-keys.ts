@@ -16,20 +16,24 @@ export function answerForKeptKey({ backlog, now }: CellState, key: string): Repl
   return kept && { type: 'run', run: 0, runId: runIdOf(kept.cell, kept.number), duplicate: true };
 }
 
-/** Keeps the key of a request that has just got a run, if its caller chose it. */
+/**
+ * Keeps the key of a request that has just got a run, if its caller chose it. The body of a delivery
+ * is no such key, because a later event may have the same one.
+ */
 export function keepKey(
   state: CellState,
   row: Row,
-  { kind, occasion }: CommandOf<'fire'>,
+  { kind, occasion, hasOwnId }: CommandOf<'fire'>,
   reply: Reply,
 ): void {
-  if (kind !== 'manual' || reply.type !== 'run' || isGeneratedKey(occasion)) return;
+  const isChosen = kind === 'manual' ? !isGeneratedKey(occasion) : hasOwnId === true;
+  if (!isChosen || reply.type !== 'run') return;
   // A record holds its own key, and passes it on when it goes.
   const isStored = state.backlog.get(reply.run)?.occasion === occasion;
   if (isStored && supports(state.level, 'keysKeptByDefault')) return;
   // With `unique`, the reply names another request's job, and only by its ID.
   const origin = reply.run === 0 ? originOfId(reply.runId) : originOf(state, reply.run);
-  keepChosenKey(state, row, occasion, origin, state.now);
+  keepChosenKey(state, row, kind, occasion, origin, state.now);
 }
 
 function originOfId(runId: string): Origin {

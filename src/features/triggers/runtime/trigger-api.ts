@@ -198,6 +198,7 @@ export class RuntimeTriggerApi implements TriggerApi {
       ...(push && { push }),
       ...(job && { job }),
       ...(request.parent !== undefined && { parent: request.parent }),
+      ...(occasion.hasOwnId === true && { hasOwnId: true }),
     };
     return answerOf(await this.#request(fire, request, request.spec));
   }

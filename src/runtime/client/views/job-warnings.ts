@@ -31,7 +31,9 @@ function keyWarning({ backlog }: CellState, now: number): JobWarning[] {
   const count = backlog.keptKeys.countChosen(now);
   if (count < WARNING_LOAD * KEPT_KEYS_MAX) return [];
   const text = `${grouped(count)} of ${grouped(KEPT_KEYS_MAX)} keys are kept, and further ones displace those that expire first`;
-  return [{ code: 'keys-full', text, advice: 'Shorten `keep-keys` of the busiest task' }];
+  return [
+    { code: 'keys-full', text, advice: 'Shorten `keep-keys` of the busiest task or webhook' },
+  ];
 }
 
 function limitWarning(state: CellState, { tasks }: WaitingJobs): JobWarning[] {

@@ -1,5 +1,6 @@
 /** Adds the keys that callers have chosen to the table of kept keys. */
 import { KEEP_KEYS_DEFAULT_MS } from '../../../../records/automation/trigger-limits.ts';
+import type { TriggerKind } from '../../../../records/automation/trigger.ts';
 import { triggerRow, triggerValueOf } from '../../occasions/rows.ts';
 import { supports } from '../../spec/level.ts';
 import { occasionKey } from '../../spec/occasion-key.ts';
@@ -21,6 +22,7 @@ const EXPIRED_PER_KEY = 4;
 export function keepChosenKey(
   state: CellState,
   trigger: Row,
+  kind: TriggerKind,
   occasion: string,
   { cell, number }: Origin,
   acceptedAt: number,
@@ -30,7 +32,7 @@ export function keepChosenKey(
   const { backlog, now, appliedIndex: addedAt } = state;
   const until = acceptedAt + (keepKeysMs ?? KEEP_KEYS_DEFAULT_MS);
   if (until <= now) return;
-  const digest = keyDigestOf(occasionKey(trigger.id, 'manual', occasion));
+  const digest = keyDigestOf(occasionKey(trigger.id, kind, occasion));
   backlog.keptKeys.expire(now, EXPIRED_PER_KEY);
   const keyClass = keepKeysMs === undefined ? 'default' : 'explicit';
   backlog.keep({ digest, until, addedAt, cell, number, keyClass, cancel: undefined });
@@ -40,5 +42,6 @@ export function keepChosenKey(
 export function keepKeyOfRecord(state: CellState, { occasion, lane, number, at }: StoredJob): void {
   if (!supports(state.level, 'keysKeptByDefault') || isGeneratedKey(occasion)) return;
   const trigger = triggerRow(state, lane.template.name, lane.template.trigger);
-  if (trigger !== undefined) keepChosenKey(state, trigger, occasion, originOf(state, number), at);
+  if (trigger !== undefined)
+    keepChosenKey(state, trigger, 'manual', occasion, originOf(state, number), at);
 }

@@ -29,6 +29,8 @@ export interface Authenticated<Settings = WebhookSettings | RepositoryHook> {
   readonly settings: Settings;
   /** Identifies the delivery and its redeliveries. */
   readonly id: string;
+  /** Whether `id` comes from an ID that the sender has given, and not from the body. */
+  readonly hasOwnId: boolean;
   /** The sender's address, for the audit log. */
   readonly address: string;
 }
@@ -58,8 +60,10 @@ export async function authenticate(
     onVerdict(trigger, verdict.type === 'valid');
   if (trigger === undefined || settings === undefined || verdict.type === 'invalid')
     throw notAuthenticated();
-  if (verdict.type === 'valid')
-    return { trigger, settings, id: verdict.id, address: delivery.address ?? 'local' };
+  if (verdict.type === 'valid') {
+    const { id, hasOwnId } = verdict;
+    return { trigger, settings, id, hasOwnId, address: delivery.address ?? 'local' };
+  }
   throw new SkeinError(
     'UNAUTHORISED',
     `The timestamp of the delivery is more than ${DELIVERY_AGE_MS_MAX / 60_000} minutes from this node's time`,

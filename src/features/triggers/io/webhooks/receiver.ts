@@ -285,14 +285,14 @@ export class WebhookReceiver {
   }
 
   #fire(
-    { trigger, id, address }: Authenticated,
+    { trigger, id, hasOwnId, address }: Authenticated,
     push: Push | undefined,
     more: Pick<FireRequest, 'spec' | 'withheld'> = {},
   ): Promise<FireAnswer> {
     const { triggers, node } = this.#init;
     const by = { name: 'webhook', address, node };
     const pushed = push && { push: pushedRefOf(push) };
-    const occasion = { kind: 'webhook', id } as const;
+    const occasion = { kind: 'webhook', id, hasOwnId } as const;
     return this.#retried(() =>
       triggers.fire({ trigger, version: trigger.version, occasion, by, ...pushed, ...more }),
     );

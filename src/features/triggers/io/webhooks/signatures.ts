@@ -6,7 +6,7 @@ import { DELIVERY_AGE_MS_MAX } from './limits.ts';
 
 export type Verdict =
   /** `id` is the same for all redeliveries, and cannot be changed without the secret. */
-  | { readonly type: 'valid'; readonly id: string }
+  | { readonly type: 'valid'; readonly id: string; readonly hasOwnId: boolean }
   /** The signature is right, but its timestamp is too far from the node's clock. */
   | { readonly type: 'expired' }
   | { readonly type: 'invalid' };
@@ -74,8 +74,10 @@ function verifyStandard(secret: string, delivery: Delivery, nowMs: number): Verd
     : valid(id);
 }
 
+/** @param identity The ID that the sender has given the delivery, or else its body. */
 function valid(identity: string | Uint8Array): Verdict {
-  return { type: 'valid', id: digestOf(identity).toString('hex', 0, 16) };
+  const id = digestOf(identity).toString('hex', 0, 16);
+  return { type: 'valid', id, hasOwnId: typeof identity === 'string' };
 }
 
 /** Compares digests, so that the time does not depend on the length of a match either. */

@@ -16,7 +16,7 @@ export const keepKeysKind = defineTriggerKind<KeepKeysSettings>({
     'keep-keys': {
       type: types.duration,
       description:
-        "How long a caller's own [key](docs/reference/tasks.md#keys) starts no second run, even after the first run has expired. The default is `7d`, and the range is `1m` to `400d`.",
+        "How long a caller's own [key](docs/reference/tasks.md#keys) or a webhook delivery's ID starts no second run, even after the first run has expired. The default is `7d`, and the range is `1m` to `400d`.",
     },
   },
   read(on): KeepKeysSettings {

@@ -6,7 +6,10 @@ import { LEVEL } from '../../../../../src/core/cell/spec/level.ts';
 import { encodeDefinition } from '../../../../../src/features/triggers/runtime/trigger-api.ts';
 import { SkeinError } from '../../../../../src/errors.ts';
 import type { NodeBlobs } from '../../../../../src/io/blobs/node-blobs.ts';
-import { WebhookReceiver } from '../../../../../src/features/triggers/io/webhooks/receiver.ts';
+import {
+  WebhookReceiver,
+  type DeliveryAnswer,
+} from '../../../../../src/features/triggers/io/webhooks/receiver.ts';
 import type { WebhookSettings } from '../../../../../src/records/automation/webhook.ts';
 import type {
   FireAnswer,
@@ -16,6 +19,8 @@ import type {
 } from '../../../../../src/runtime/api.ts';
 import { findTriggers } from '../../../../../src/features/triggers/runtime/views.ts';
 import { cellName, module, spec, TestCell } from '../../../../core/cell/support/cells.ts';
+import { copyOf } from '../../../../core/cell/support/halves.ts';
+import { KEEP_KEYS_DEFAULT_MS } from '../../../../../src/records/automation/trigger-limits.ts';
 
 /** A receiver in front of one cell, with the trigger `hook`. */
 class Bench {
@@ -74,6 +79,7 @@ class Bench {
       spec: '',
       ...(withheld && { withheld }),
       ...(push && { push }),
+      ...(occasion.hasOwnId === true && { hasOwnId: true }),
     });
     if (reply.type === 'run')
       return { outcome: reply.duplicate ? 'duplicate' : 'fired', runId: reply.runId };
@@ -84,7 +90,22 @@ class Bench {
   async deliver(text = '{}', key = 'secret', event = 'issues'): Promise<string> {
     const signature = createHmac('sha256', key).update(text).digest('hex');
     const headers = { 'x-hub-signature-256': `sha256=${signature}`, 'x-github-event': event };
-    return (await this.#receiver.receive('hook', { headers, body: Buffer.from(text) })).status;
+    return (await this.send(headers, text)).status;
+  }
+
+  send(headers: Record<string, string>, text = '{}'): Promise<DeliveryAnswer> {
+    return this.#receiver.receive('hook', { headers, body: Buffer.from(text) });
+  }
+
+  /** Forgets all runs, as a burst of 20,000 jobs and 25 further deliveries would. */
+  forget(): void {
+    const { cell } = this;
+    const runs = [...cell.state.runs.keys()];
+    for (const run of runs) cell.apply({ type: 'cancel', run, reason: '' });
+    cell.apply({ type: 'retire', runs });
+    cell.state.requests.clear();
+    cell.state.tables.triggerProgress.rows.clear();
+    cell.state = copyOf(cell).state;
   }
 }
 
@@ -98,6 +119,30 @@ test('a webhook delivery is retried while there is no leader, and respects a con
   bench.beforeFire.push(() => bench.put({ events: ['push'] }));
   assert.equal(await bench.deliver('[]'), 'ignored');
   assert.equal(bench.cell.state.runs.size, 1);
+});
+
+test('a delivery with an ID is remembered for `keep-keys`, however many runs follow it', async () => {
+  const bench = new Bench();
+  bench.put({ provider: 'gitlab' });
+  const headers = { 'x-gitlab-token': 'secret', 'idempotency-key': 'order-1' };
+  const first = await bench.send(headers);
+  bench.forget();
+  bench.cell.now += KEEP_KEYS_DEFAULT_MS - 1;
+  assert.deepEqual(await bench.send(headers), { ...first, status: 'duplicate' });
+  bench.cell.now += 1;
+  assert.equal((await bench.send(headers)).status, 'started');
+});
+
+test('a body that has been forgotten with its run starts a new one', async () => {
+  const bench = new Bench();
+  await bench.deliver();
+  bench.forget();
+  assert.equal(await bench.deliver(), 'started');
+  bench.put({ provider: 'gitlab' });
+  bench.forget();
+  await bench.send({ 'x-gitlab-token': 'secret' });
+  bench.forget();
+  assert.equal((await bench.send({ 'x-gitlab-token': 'secret' })).status, 'started');
 });
 
 test('a cell accepts a webhook delivery even if a diverged cell has priority', async () => {
