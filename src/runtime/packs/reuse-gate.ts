@@ -1,4 +1,8 @@
 /** Delays the commands that would reuse packed values until those are back in the state. */
+import { isOverBudget } from '../../core/cell/packs/drafts.ts';
+import { comparedModules } from '../../core/cell/rules/rerun/continued-keys.ts';
+import { supports } from '../../core/cell/spec/level.ts';
+import { hasPackedValues } from '../../core/cell/state/packs/refs.ts';
 import type { Command } from '../../core/cell/spec/types.ts';
 import { findRun } from '../../core/cell/state/accessors.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../core/cell/state/state.ts';
@@ -19,6 +23,16 @@ export class ReuseGate {
   delays(state: CellState, command: Command, proceed: () => void): boolean {
     const resumed = [...new Set(runsOf(command))].flatMap((run) => this.#resumedBy(state, run));
     return this.#load([...resumed, ...packedHits(state, command)], proceed);
+  }
+
+  /**
+   * Loads the values from which the reducer derives the idempotency keys of a resumed run, and keeps
+   * them from being packed until that run is submitted. `proceed` is also called if some are lost.
+   */
+  beforeResume(state: CellState, runId: string, proceed: () => void): void {
+    const before = supports(state.level, 'continuedRepairs') ? findRun(state, runId) : undefined;
+    const isLarge = before?.summary && (hasPackedValues(before) || isOverBudget(before, 'values'));
+    if (!isLarge || !this.#load(comparedModules(before), proceed)) proceed();
   }
 
   /** Loads the packed values of the run that a new run resumes, if there are any. */

@@ -29,6 +29,8 @@ export class Unpacker {
   readonly #queue: Request[] = [];
   readonly #heldUntil = new WeakMap<RunRecord, number>();
   readonly #unreadable = new Set<Cid>();
+  /** Is set while a `pack` command is in flight, and holds the steps that wait for it. */
+  #afterPack: (() => void)[] | undefined;
   #stopped = false;
 
   constructor(context: NodeContext, replica: Replica, store: PackAccess) {
@@ -45,6 +47,19 @@ export class Unpacker {
   isHeld(run: RunRecord): boolean {
     const until = this.#heldUntil.get(run);
     return until !== undefined && (this.#queue.length > 0 || this.#context.now() < until);
+  }
+
+  /**
+   * Makes requests wait for a `pack` command, which may remove values that they would find present.
+   * @returns The function to call once the command has been applied or lost.
+   */
+  awaitPack(): () => void {
+    const waiting: (() => void)[] = [];
+    this.#afterPack = waiting;
+    return () => {
+      this.#afterPack = undefined;
+      for (const next of waiting) this.#context.defer(next);
+    };
   }
 
   /** Whether a module's values are in a pack that is worth waiting for. */
@@ -68,6 +83,8 @@ export class Unpacker {
       const { modules, done } = this.#queue[0];
       const runs = new Set(modules.map(({ run }) => run));
       this.#hold(runs);
+      const waiting = this.#afterPack;
+      if (waiting !== undefined) yield* wait((next) => void waiting.push(next));
       const errors = new Map<Cid, Error>();
       for (const module of modules) {
         const cid = module.outcome?.packedValues?.cid;

@@ -43,11 +43,15 @@ export class ChainGate {
       const pipeline = (named?.spec ?? spec)?.name;
       if (pipeline === undefined) return append(request, done);
       this.#enqueue(pipeline, done, (finished) => {
+        const admit = (checked: Request): void => {
+          if (spec === undefined) append(checked, finished);
+          else this.#leader.beforeResume(spec.resumes!.run, () => append(checked, finished));
+        };
         const check = (): void =>
           inTurns(
             this.#context,
             (slice) => decide(this.#leader.appliedState, request, spec, slice),
-            (verdict) => ('requestKey' in verdict ? append(verdict, finished) : finished(verdict)),
+            (verdict) => ('requestKey' in verdict ? admit(verdict) : finished(verdict)),
           );
         if (named === undefined || isExplicit(request) || isRunFinal(named.phase)) return check();
         // The client may have seen the end of the run on a node that has applied more entries.

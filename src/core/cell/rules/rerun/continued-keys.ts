@@ -101,6 +101,17 @@ function repeatedModules(before: RunRecord, named: readonly ModuleRecord[]): Set
   return repeated;
 }
 
+function hasUsedKey({ attempt, phase }: ModuleRecord): boolean {
+  return attempt > 0 || phase === 'succeeded';
+}
+
+/** Returns the modules and items of a run whose values decide which keys its repair keeps. */
+export function comparedModules({ spec, modules }: RunRecord): ModuleRecord[] {
+  const started = new Set(modules.filter(hasUsedKey).map(({ template }) => template));
+  const needs = new Set([...started].flatMap((template) => spec.modules[template]!.needs));
+  return modules.filter(({ template }) => needs.has(template));
+}
+
 /**
  * Adds the inputs with which a module has run to its entries.
  * @param first The request that an entry need not name.
@@ -114,13 +125,11 @@ function* usedKeys(
 ): Generator<undefined, ContinuedKey[] | undefined> {
   const { name } = run.spec.modules[template]!;
   const needs = inputNeeds(run.spec, template);
-  const started = producersOf(run, template).filter(
-    ({ attempt, phase }) => attempt > 0 || phase === 'succeeded',
-  );
+  const started = producersOf(run, template).filter(hasUsedKey);
   if (needs.length === 0 || started.length === 0) return undefined;
   const producers = needs.flatMap((need) => producersOf(run, need));
   if (slice.spent(DIGEST_STEPS * producers.length)) yield undefined;
-  // Inputs that are no longer stored cannot be shown to change, so the module keeps its key.
+  // The leader has loaded what it could. Lost inputs cannot be shown to change, so the key stays.
   if (producers.some(({ outcome }) => outcome?.valuesCut === true))
     return [...entriesOf(run.spec, name), ...ownEntry(run, name)];
   const known = entriesOf(run.spec, name);
