@@ -5,7 +5,13 @@
 import type { TriggerHold } from '../../records/automation/trigger.ts';
 import { apply } from './cell.ts';
 import { specOf } from './state/accessors.ts';
-import { isFinal, isRunFinal, type CellState, type RunRecord } from './state/state.ts';
+import {
+  isFinal,
+  isRunFinal,
+  type CellState,
+  type ModuleRecord,
+  type RunRecord,
+} from './state/state.ts';
 import { hasEffects, holdTrigger } from '../../features/triggers/core/holds.ts';
 import { triggerValueOf } from './occasions/rows.ts';
 import { decodeStoredRun } from './occasions/stored-run.ts';
@@ -13,6 +19,8 @@ import { taskRunOf } from './backlog/job-run.ts';
 import { dropJob } from './rules/backlog/drop.ts';
 import { taskOfJob } from './state/scheduling/task-queues.ts';
 import { originsOf } from './state/lineage/lineage.ts';
+import { runsOnOneSide } from './state/lineage/triggered-work.ts';
+import { supports } from './spec/level.ts';
 
 const reasons: Readonly<Record<TriggerHold['cause'], string>> = {
   restore: 'restored from a backup: its effectful modules may have run since',
@@ -33,65 +41,67 @@ export interface HeldEffects {
 }
 
 /**
- * Changes `state` in place. The caller must be its only member.
+ * Changes `state` in place. The caller must be its only member. As in a partition, the unmarked
+ * modules of triggers and jobs count as effectful.
  * @param now Wall-clock time in ms.
+ * @param isRehearsal Leaves out the unmarked modules. A rehearsal stops their runs anyway, and a
+ * paused task would also hold the jobs that the user starts in it.
  */
 export function holdEffects(
   state: CellState,
   cause: TriggerHold['cause'],
   now: number,
+  isRehearsal = false,
 ): HeldEffects {
+  const includesUnmarked = supports(state.level, 'triggeredWorkRunsOnce') && !isRehearsal;
+  const reason = reasons[cause];
   const triggers = new Set<string>();
   const webhooks = new Set<string>();
   for (const [name, rows] of state.tables.triggers.rows)
     for (const { id, versions } of rows) {
       const { on, spec } = triggerValueOf(versions[0]);
-      if (on.webhook !== undefined && hasEffects(decodeStoredRun(spec))) webhooks.add(name);
+      const isEffectful = (): boolean => hasEffects(decodeStoredRun(spec), includesUnmarked);
+      if (on.webhook !== undefined && isEffectful()) webhooks.add(name);
       // Any commit of a repository may have effects.
       if (on.repository !== undefined) triggers.add(name);
       if (on.repository?.webhookSecret) webhooks.add(name);
       if (on.schedule.length === 0 && (on.files ?? on.repository) === undefined) continue;
       // A trigger without effects gets a hold too, because a lost edit may be made again.
-      holdTrigger(state, id, { until: now, cause });
-      if (hasEffects(decodeStoredRun(spec))) triggers.add(name);
+      holdTrigger(state, id, { until: now, cause, ...(includesUnmarked && { includesUnmarked }) });
+      if (isEffectful()) triggers.add(name);
     }
   // The jobs that the log has lost must not count as gone.
   if (cause === 'recovery') state.backlog.seen.clear();
   // Even a module that was still waiting may have run since.
+  const mayRepeat = (module: ModuleRecord): boolean =>
+    !isFinal(module.phase) &&
+    (specOf(module).effectful || (includesUnmarked && runsOnOneSide(state, module)));
   const { jobs = [], runs = [] } = Object.groupBy(
-    [...state.runs.values()].filter(({ modules }) =>
-      modules.some((module) => !isFinal(module.phase) && specOf(module).effectful),
-    ),
-    (run) => (isWaitingJob(run) ? 'jobs' : 'runs'),
+    [...state.runs.values()].filter(({ modules }) => modules.some(mayRepeat)),
+    (run) => (isHeldWithTask(run) ? 'jobs' : 'runs'),
   );
-  const tasks = pauseTasks(state, jobs, reasons[cause], now);
+  const stored = Array.from(state.backlog.lanes.values(), ({ template }) => template).filter(
+    (template) => hasEffects(taskRunOf(template), includesUnmarked),
+  );
+  const names = [...stored.map(({ name }) => name), ...jobs.map((job) => taskOfJob(job)!)];
+  const tasks = [...new Set(names)].sort();
+  for (const task of tasks)
+    apply(state, state.appliedIndex + 1, { type: 'taskPause', now, task, on: true, reason });
   return {
-    runs: pauseRuns(state, runs, reasons[cause], now),
+    runs: pauseRuns(state, runs, reason, now),
     triggers: [...triggers].sort(),
     webhooks: [...webhooks].sort(),
     ...(tasks.length > 0 && { tasks }),
   };
 }
 
-function isWaitingJob(run: RunRecord): boolean {
+/**
+ * Whether the pause of its task holds a run, so that one command continues all such jobs. An effectful
+ * job that has begun is paused singly. Other jobs are claimed ahead in numbers, so a claim says little.
+ */
+function isHeldWithTask(run: RunRecord): boolean {
   const hasBegun = run.modules.some(({ fence, acceptedFence }) => fence + acceptedFence !== 0);
-  return !hasBegun && taskOfJob(run) !== undefined;
-}
-
-/** Pauses the queues of these jobs and of the stored effectful ones, so that one command continues each. */
-function pauseTasks(
-  state: CellState,
-  jobs: readonly RunRecord[],
-  reason: string,
-  now: number,
-): string[] {
-  const templates = Array.from(state.backlog.lanes.values(), ({ template }) => template);
-  const effectful = templates.filter((template) => hasEffects(taskRunOf(template)));
-  const names = [...effectful.map(({ name }) => name), ...jobs.map((job) => taskOfJob(job)!)];
-  const tasks = [...new Set(names)].sort();
-  for (const task of tasks)
-    apply(state, state.appliedIndex + 1, { type: 'taskPause', now, task, on: true, reason });
-  return tasks;
+  return taskOfJob(run) !== undefined && !(hasBegun && hasEffects(run.spec, false));
 }
 
 /**

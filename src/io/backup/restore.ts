@@ -137,7 +137,7 @@ async function unpack(
   // approval until then. A restored cell has no lease to wait out.
   const { divergedCells } = state.lineage;
   for (const [cell, diverged] of divergedCells) if (isSilent(diverged)) divergedCells.delete(cell);
-  const held = holdEffects(state, 'restore', now);
+  const held = holdEffects(state, 'restore', now, isRehearsal);
   const droppedJobs = isRehearsal ? stopForRehearsal(state, now) : 0;
   // Requeue the modules that were running, without counting a node loss against them. The
   // sessions of drained nodes are left to expire, because leaving would end the drain.

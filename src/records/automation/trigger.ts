@@ -254,6 +254,8 @@ export const triggerHold = struct({
   /** The trigger may have fired up to this time without the cluster remembering it. */
   until: time,
   cause: choice('restore', 'recovery'),
+  /** Set if modules that say nothing about their effects are held too. */
+  includesUnmarked: added(11, flag),
 });
 export type TriggerHold = Infer<typeof triggerHold>;
 

@@ -218,10 +218,11 @@ test('log recovery lists webhooks whose redelivery could repeat a side effect', 
     fetches: false,
   } as const;
   let image = withCommand(machine.accepted(20), { type: 'level', now, level: 5 });
-  for (const name of ['build', 'deploy']) {
+  const sketches = { build: { cache: true }, deploy: { effectful: true }, mail: {} } as const;
+  for (const [name, sketch] of Object.entries(sketches)) {
     const value = encodeValue('triggers', {
       on: { schedule: [], overlap: 'default', catchUpMs: 0, webhook },
-      spec: encodeStoredRun(spec([module(name, [], { effectful: name === 'deploy' })])),
+      spec: encodeStoredRun(spec([module(name, [], sketch)])),
       by: '',
       placeholders: [],
     });
@@ -237,7 +238,8 @@ test('log recovery lists webhooks whose redelivery could repeat a side effect', 
   }
   machine.store(damaged(image));
   const { stdout } = await machine.bed.run(['log', 'recover', '--yes']);
-  assert.deepEqual(stdout.match(/\w+(?= cannot recognise webhook deliveries)/g), ['deploy']);
+  const listed = stdout.match(/\w+(?= cannot recognise webhook deliveries)/g);
+  assert.deepEqual(listed, ['deploy', 'mail']);
 });
 
 test('log recovery refuses to modify the log of a running node', async (t) => {

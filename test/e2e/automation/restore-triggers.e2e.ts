@@ -77,7 +77,7 @@ modules:
 on:
   schedule: "${due.getUTCMinutes()} ${due.getUTCHours()} * * *"
   webhook: { provider: github, secret: KEY }
-modules: { pay: { effectful: true, run: echo daily >> ${path('paid')} } }`,
+modules: { pay: { run: echo daily >> ${path('paid')} } }`,
     );
     await original.ask('PUT', '/api/v1/secrets/KEY', { value: SECRET });
     const url = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}`;

@@ -21,7 +21,7 @@ export const featureLevels = {
   omittedFailedItems: 11,
   /** The reducer gives a module with `fixed-path` only to a node that provides it. */
   requiredFixedPath: 11,
-  /** The side of a partition that takes over holds the unmarked modules of triggers and jobs. */
+  /** A takeover and a restore hold the unmarked modules of triggers and jobs. */
   triggeredWorkRunsOnce: 11,
   /** Failed jobs have `isFailedJob`, and keep their specs until they are repaired. */
   retainedFailures: 11,

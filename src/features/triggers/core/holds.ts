@@ -1,11 +1,13 @@
 /**
  * A restored or recovered cluster has forgotten what its triggers did last. A hold records up to
- * when, so that an effectful run for an earlier time or file starts paused.
+ * when, so that a run for an earlier time or file starts paused if it may have effects.
  */
+import type { Build } from '../../../records/automation/repository.ts';
 import type { TriggerHold } from '../../../records/automation/trigger.ts';
 import { mutant } from '../../../core/lib/mutants.ts';
 import type { CommandOf } from '../../../core/cell/spec/commands.ts';
 import type { RunSpec } from '../../../core/cell/spec/types.ts';
+import { mayHaveEffects } from '../../../core/cell/state/lineage/triggered-work.ts';
 import type { CellState } from '../../../core/cell/state/state.ts';
 import { decodeValue, encodeValue } from '../../../core/cell/tables/values.ts';
 
@@ -20,7 +22,9 @@ const reasons: Readonly<Record<TriggerHold['cause'], string>> = {
   recovery: 'recovered from a damaged log: its trigger may have run it before the recovery',
 };
 
-type Fire = CommandOf<'fire'> & { readonly repository?: { readonly since: number } };
+type Fire = CommandOf<'fire'> & {
+  readonly repository?: { readonly build: Build; readonly since: number };
+};
 
 function holdOf({ tables }: CellState, id: string): TriggerHold | undefined {
   const version = tables.triggerHolds.rows.get(id)?.[0]?.versions[0];
@@ -41,8 +45,10 @@ export function holdTrigger(state: CellState, id: string, hold: TriggerHold): vo
   state.sharedRevision = state.appliedIndex;
 }
 
-export function hasEffects(spec: RunSpec | undefined): boolean {
-  return spec?.modules.some(({ effectful }) => effectful) === true;
+/** @param includesUnmarked Whether modules that say nothing about their effects count. */
+export function hasEffects(spec: RunSpec | undefined, includesUnmarked: boolean): boolean {
+  const modules = spec?.modules ?? [];
+  return modules.some((one) => one.effectful || (includesUnmarked && mayHaveEffects(one)));
 }
 
 /** Returns why the run for an occasion must start paused, or undefined if it need not. */
@@ -54,7 +60,13 @@ export function holdReason(
   const hold = holdOf(state, command.row);
   if (hold === undefined || mutant(state.hooks, 'trigger-hold-ignored')) return undefined;
   const isEarlier = dueSince(command) <= hold.until || mutant(state.hooks, 'later-occasion-held');
-  return isEarlier && hasEffects(spec) ? reasons[hold.cause] : undefined;
+  const includesUnmarked = hold.includesUnmarked === true && startsTriggeredWork(command);
+  return isEarlier && hasEffects(spec, includesUnmarked) ? reasons[hold.cause] : undefined;
+}
+
+/** Of a repository's runs, only the scheduled ones are more than builds of commits or stand-ins. */
+function startsTriggeredWork({ kind, repository }: Fire): boolean {
+  return repository === undefined || (kind === 'schedule' && repository.build.role === 'pipeline');
 }
 
 /** Returns the earliest time at which the original cluster could have acted on an occasion. */

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { findRunOrJob } from '../../../../src/core/cell/job-views/view.ts';
 import { holdEffects, stopForRehearsal } from '../../../../src/core/cell/lost-history.ts';
+import { LEVEL, LEVEL_MIN } from '../../../../src/core/cell/spec/level.ts';
 import { fromPieces } from '../../../../src/core/cell/snapshot/restore.ts';
 import { encodeBody, sectionOf, toSections } from '../../../../src/core/cell/snapshot/snapshot.ts';
 import { countOlderJobs } from '../../../../src/features/triggers/core/waiting.ts';
@@ -151,7 +152,7 @@ test('a full backlog refuses a task that has filled it, but not another', () => 
 
 test('a restore pauses the queue of a task whose stored jobs have effects', () => {
   const cell = new BacklogCell(taskRun('mail', { effectful: true }));
-  cell.deploy(taskRun('refresh'));
+  cell.deploy(taskRun('refresh', { hasNoEffects: true }));
   cell.start();
   cell.start({ task: 'refresh' });
   assert.deepEqual(holdEffects(cell.state, 'restore', cell.now).tasks, ['mail']);
@@ -163,6 +164,30 @@ test('a restore holds the jobs that have not begun only by the pause of their ta
   cell.start({ storeFrom: 100 });
   const { runs, tasks } = holdEffects(cell.state, 'restore', cell.now);
   assert.deepEqual([cell.state.runs.size, runs, tasks], [1, [], ['mail']]);
+});
+
+test('a restore pauses a task that says nothing about its effects, except in a rehearsal', () => {
+  for (const storeFrom of [0, 100])
+    for (const [level, isRehearsal, tasks] of [
+      [LEVEL, false, ['mail']],
+      [LEVEL, true, undefined],
+      [LEVEL_MIN, false, undefined],
+    ] as const) {
+      const cell = new BacklogCell();
+      cell.start({ storeFrom });
+      cell.state.level = level;
+      const held = holdEffects(cell.state, 'restore', cell.now, isRehearsal);
+      assert.deepEqual([held.runs, held.tasks], [[], tasks]);
+    }
+});
+
+test('a restore pauses a claimed job singly only if it is effectful', () => {
+  for (const effectful of [true, false]) {
+    const cell = new BacklogCell(taskRun('mail', { effectful }));
+    cell.claim(cell.start({ storeFrom: 100 }).run, 0, cell.session);
+    const { runs, tasks } = holdEffects(cell.state, 'restore', cell.now);
+    assert.deepEqual([runs.length, tasks], effectful ? [1, undefined] : [0, ['mail']]);
+  }
 });
 
 test('a rehearsal drops the stored jobs, and counts them', () => {

@@ -5,6 +5,7 @@ import { statusAt } from '../../../../src/features/notifications/core/statuses.t
 import { standInRun } from '../../../../src/features/triggers/core/occasions/stand-ins.ts';
 import { encodeStoredRun } from '../../../../src/core/cell/occasions/stored-run.ts';
 import { ownTools } from '../../../../src/core/cell/spec/builtin-tools.ts';
+import { LEVEL } from '../../../../src/core/cell/spec/level.ts';
 import { queuedBehind } from '../../../../src/core/cell/state/trigger-runs.ts';
 import { encodeValue } from '../../../../src/core/cell/tables/values.ts';
 import { triggerProblems } from '../../../../src/features/triggers/core/trigger-problems.ts';
@@ -267,6 +268,16 @@ test('after a restore, effectful runs of the commits that the first poll finds s
   assert.deepEqual(holdEffects(ci.cell.state, 'restore', ci.wall).triggers, ['t']);
   ci.work().server.push(branch('c'));
   ci.work().hasRuns('b paused', 'c');
+});
+
+test('after a restore, an unmarked pipeline builds commits, but its scheduled run starts paused', () => {
+  const ci = new Following();
+  ci.cell.apply({ type: 'level', level: LEVEL });
+  ci.follow({}, cron('0 * * * *')).server.push(branch('b'));
+  holdEffects(ci.cell.state, 'restore', ci.wall + 2 * HOUR);
+  ci.cell.index = ci.cell.state.appliedIndex;
+  ci.work().pass(HOUR);
+  ci.work().hasRuns('b', 'b paused');
 });
 
 test('the stand-in cannot be started, or stored without its repository', () => {

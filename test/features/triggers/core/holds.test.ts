@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { holdEffects, stopForRehearsal } from '../../../../src/core/cell/lost-history.ts';
+import { LEVEL, LEVEL_MIN } from '../../../../src/core/cell/spec/level.ts';
 import type { RunSpec } from '../../../../src/core/cell/spec/types.ts';
 import { runProblem } from '../../../../src/core/cell/state/scheduling/admission.ts';
 import type { RunRecord } from '../../../../src/core/cell/state/state.ts';
@@ -26,13 +27,15 @@ const files = {
   node: 'n',
 };
 
-/** Adds a trigger at level 5 at 02:50, and restores the cell at 03:30. */
+/** Adds a trigger at 02:50, and restores the cell at 03:30. */
 function restored(
   on: Partial<TriggerSettings>,
   run: RunSpec = effectful,
   cause: 'restore' | 'recovery' = 'restore',
+  level = LEVEL,
 ) {
   const bed = new Schedules('2031-03-03T02:50');
+  bed.cell.apply({ type: 'level', level });
   bed.endsRuns = false;
   bed.put(on, run);
   bed.wall += 40 * MINUTE;
@@ -84,9 +87,39 @@ test('a run paused after log recovery reports the recovery as the reason', () =>
   assert.match(offer().paused?.reason ?? '', /^recovered from a damaged log/);
 });
 
-test('restoring a backup does not pause or report triggers without effectful modules', () => {
-  const { offer, triggers } = restored({ files }, spec([module('a')]));
+test('a trigger is held unless its modules are cached or say that they have no effects', () => {
+  for (const cause of ['restore', 'recovery'] as const)
+    for (const [sketch, reported, phase] of [
+      [{}, ['t'], 'paused'],
+      [{ cache: true }, [], 'queued'],
+      [{ hasNoEffects: true }, [], 'queued'],
+    ] as const) {
+      const on = { ...cron('0 * * * *'), files };
+      const { bed, state, offer, triggers } = restored(on, spec([module('a', [], sketch)]), cause);
+      bed.pass(MINUTE);
+      offer();
+      const phases = Array.from(state.runs.values(), (run) => run.phase);
+      assert.deepEqual([triggers, phases], [reported, [phase, phase]]);
+    }
+});
+
+test('a backup of the previous level holds no unmarked module, even after the level has risen', () => {
+  const { bed, offer, triggers } = restored({ files }, spec([module('a')]), 'restore', LEVEL_MIN);
+  bed.cell.apply({ type: 'level', level: LEVEL });
   assert.deepEqual([triggers, offer().paused], [[], null]);
+});
+
+test("a restore pauses a trigger's unfinished run, but not a build or a submitted run", () => {
+  const bed = new Schedules('2031-03-03T02:50');
+  const { cell } = bed;
+  cell.apply({ type: 'level', level: LEVEL });
+  bed.put({ overlap: 'allow' });
+  bed.fire('order');
+  bed.fire('push', { push: { branch: 'main', tag: '', commit: 'c0ffee' } });
+  cell.apply({ type: 'submit', requestKey: 'by hand', spec: spec([module('a')]) });
+  holdEffects(cell.state, 'restore', bed.wall);
+  const phases = Array.from(cell.state.runs.values(), ({ phase }) => phase);
+  assert.deepEqual(phases, ['paused', 'queued', 'queued']);
 });
 
 test('a file-triggered run is paused if its file predates a restore or is copied back soon after', () => {

@@ -7,7 +7,7 @@ import { mutant } from '../../../lib/mutants.ts';
 import { hasOneWatcher } from '../../spec/watched-directory.ts';
 import { decodeValue } from '../../tables/values.ts';
 import { supports } from '../../spec/level.ts';
-import type { RunSpec } from '../../spec/types.ts';
+import type { ModuleSpec, RunSpec } from '../../spec/types.ts';
 import { specOf } from '../accessors.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../state.ts';
 import { hasExclusiveDivergedCell, mayBeImported } from './remote-executions.ts';
@@ -22,11 +22,15 @@ function isTriggeredWork({ trigger, occasion, debounce, unique, modules }: RunSp
   return !isPush && occasion?.build === undefined;
 }
 
+/** Whether a module is taken to have side effects if it belongs to triggered work. */
+export function mayHaveEffects({ cache, hasNoEffects, wait }: ModuleSpec): boolean {
+  return cache !== true && hasNoEffects !== true && wait === undefined;
+}
+
 /** Whether only one side of a partition may start a module, although it need not be effectful. */
 export function runsOnOneSide({ level }: CellState, module: ModuleRecord): boolean {
   if (!supports(level, 'triggeredWorkRunsOnce') || !isTriggeredWork(module.run.spec)) return false;
-  const { cache, hasNoEffects, wait } = specOf(module);
-  return cache !== true && hasNoEffects !== true && wait === undefined;
+  return mayHaveEffects(specOf(module));
 }
 
 /** Whether a run has yet to start the triggered work that its failed duplicate has tried. */
