@@ -31,7 +31,7 @@ export interface LastLinesInit {
   readonly bytesMax: number;
   /** Only lines before this position count; undefined for the whole log. */
   readonly before: LogPosition | undefined;
-  /** Whether a running execution whose size cannot be found counts as empty. */
+  /** Whether the search leaves out what it cannot read of a running execution. */
   readonly skipsUnreadable: boolean;
 }
 
@@ -92,6 +92,8 @@ function* within(
     const lowest = to > cutAt + cut ? cutAt + cut : 0;
     const from = Math.max(lowest, to - LOG_PIECE_BYTES);
     const piece = yield* read(init, execution, from, to);
+    // A log that grows fast is truncated during every long search.
+    if (piece === 'over' && init.skipsUnreadable) return { offset: to, lines: 0, bytes };
     if (piece === 'over' || piece instanceof Error) return piece;
     for (let at = piece.byteLength - 1; at >= 0; at--) {
       // A trailing newline ends the last line and does not start another.

@@ -29,6 +29,8 @@ class Lab {
   /** Called whenever the reader has received an event. */
   onEvent: (() => void) | undefined;
   isFinal = false;
+  /** An offset that is truncated whenever it is requested. */
+  vanishingAt = -1;
   #printed: readonly Printed[] = [];
   #bytes: readonly Buffer[] = [];
   /** The logs as stored blobs. */
@@ -57,7 +59,8 @@ class Lab {
       context: fake.context,
       asks: {
         ask: (node, fence, offset, wait, done) => {
-          if (this.respond === undefined) return this.#ask(node, fence, offset, wait, done);
+          const from = offset === this.vanishingAt ? offset + 1 : offset;
+          if (this.respond === undefined) return this.#ask(node, fence, from, wait, done);
           done(this.respond());
           return () => undefined;
         },
@@ -306,4 +309,11 @@ test('tailing finds the last lines of an execution that becomes readable at the 
     return ABSENT;
   };
   assert.equal(textOf(lab.read({ tail: 1 })), '000000999\n');
+});
+
+test('tailing a log that is truncated during every search returns what the last one reached', () => {
+  const text = lines(LOG_PIECE_BYTES / 3, 9);
+  const lab = new Lab([{ state: 'running', text, cut: 0 }]);
+  lab.vanishingAt = text.length - 2 * LOG_PIECE_BYTES;
+  assert.equal(textOf(lab.read({ tail: 1_000_000 })), text.slice(-LOG_PIECE_BYTES));
 });
