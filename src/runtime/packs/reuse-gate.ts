@@ -7,6 +7,7 @@ import type { Command } from '../../core/cell/spec/types.ts';
 import { findRun } from '../../core/cell/state/accessors.ts';
 import type { CellState, ModuleRecord, RunRecord } from '../../core/cell/state/state.ts';
 import type { Cid, RunNumber } from '../../core/lib/ids.ts';
+import { isSkeinError } from '../../errors.ts';
 import type { Unpacker } from './unpacker.ts';
 import { REUSE_REQUESTED } from '../../core/cell/images/pins.ts';
 
@@ -27,12 +28,14 @@ export class ReuseGate {
 
   /**
    * Loads the values from which the reducer derives the idempotency keys of a resumed run, and keeps
-   * them from being packed until that run is submitted. `proceed` is also called if some are lost.
+   * them from being packed until that run is submitted.
+   * @param done Receives false if another attempt may load more. Lost values are not waited for.
    */
-  beforeResume(state: CellState, runId: string, proceed: () => void): void {
+  beforeResume(state: CellState, runId: string, done: (isReady: boolean) => void): void {
     const before = supports(state.level, 'continuedRepairs') ? findRun(state, runId) : undefined;
     const isLarge = before?.summary && (hasPackedValues(before) || isOverBudget(before, 'values'));
-    if (!isLarge || !this.#load(comparedModules(before), proceed)) proceed();
+    const loaded = (error?: Error): void => done(error === undefined || isLost(error));
+    if (!isLarge || !this.#load(comparedModules(before), loaded)) done(true);
   }
 
   /** Loads the packed values of the run that a new run resumes, if there are any. */
@@ -40,7 +43,7 @@ export class ReuseGate {
     this.#load(this.#resumedBy(state, run), loaded);
   }
 
-  #load(modules: readonly ModuleRecord[], done: () => void): boolean {
+  #load(modules: readonly ModuleRecord[], done: (error?: Error) => void): boolean {
     if (modules.length > 0) this.#unpacker.load(modules, done);
     return modules.length > 0;
   }
@@ -55,6 +58,10 @@ export class ReuseGate {
       this.#packed.set(before, { revision, modules: oneForEachPack(before) });
     return this.#packed.get(before)!.modules.filter((module) => this.#unpacker.canLoad(module));
   }
+}
+
+function isLost(error: Error): boolean {
+  return isSkeinError(error, 'BLOB_NOT_FOUND') || isSkeinError(error, 'BLOB_INVALID');
 }
 
 /** Returns the first module of each pack of values. Loading it loads the others too. */

@@ -7,6 +7,8 @@ import { modulesOf } from '../../../sim/workload/modules.ts';
 import { SUMMARY_VALUES_BYTES_MAX } from '../../../src/core/cell/spec/limits.ts';
 import type { RunSpec } from '../../../src/core/cell/spec/types.ts';
 import { hasPackedValues, packsOfRun } from '../../../src/core/cell/state/packs/refs.ts';
+import { wait } from '../../../src/runtime/flow.ts';
+import { PackStore } from '../../../src/runtime/packs/pack-store.ts';
 
 const LARGE = SUMMARY_VALUES_BYTES_MAX + 1000;
 
@@ -77,6 +79,15 @@ test('a resume that arrives while the values are being packed compares them too'
   };
   scene.until('the resume', () => second !== undefined, 60_000);
   charges.awaitPacked(second!);
+  assert.deepEqual(charges.keys, [0, 1]);
+});
+
+test('a resume is sent again if its values could not be loaded the first time', (t) => {
+  const charges = new Charges();
+  const first = charges.awaitPacked(charges.submit(LARGE));
+  const read = t.mock.method(PackStore.prototype, 'read');
+  read.mock.mockImplementationOnce(() => wait((done) => done(new Error('too many open files'))));
+  charges.awaitPacked(charges.submit(LARGE + 1, first));
   assert.deepEqual(charges.keys, [0, 1]);
 });
 

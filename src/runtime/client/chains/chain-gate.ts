@@ -44,8 +44,11 @@ export class ChainGate {
       if (pipeline === undefined) return append(request, done);
       this.#enqueue(pipeline, done, (finished) => {
         const admit = (checked: Request): void => {
-          if (spec === undefined) append(checked, finished);
-          else this.#leader.beforeResume(spec.resumes!.run, () => append(checked, finished));
+          if (spec === undefined) return append(checked, finished);
+          // Without a reply, the gateway sends the request again.
+          this.#leader.beforeResume(spec.resumes!.run, (isReady) =>
+            isReady ? append(checked, finished) : finished(undefined),
+          );
         };
         const check = (): void =>
           inTurns(
