@@ -23,7 +23,7 @@ export const restoreCommand = defineCommand({
   summary: 'Rebuild a cluster from a backup, in an empty data directory',
   details: [
     'Start a node on the directory afterwards. It leads a cluster with the runs, tables and files of the backup, and other nodes can join it.',
-    'Unfinished runs continue. Those with effectful modules are paused, because the modules may have run after the backup. So are the effectful runs that triggers start for times and files from before the restore.',
+    'Unfinished runs continue. Effectful runs, waiting jobs, and the runs that triggers start for earlier times and files are paused, because they may have run after the backup.',
   ],
   arguments: { file: 'A file that `skein backup` wrote' },
   reference: 'src/cli/commands/service/restore.md',
