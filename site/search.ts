@@ -90,6 +90,16 @@ function wordsOfQuestion(question: string): string[] {
     [/\bdocker (?:image|container)/i, 'container tools'],
     [/\bnode_modules/i, 'dependencies'],
     [/\b(?:old (?:log|run|file|artifact|result)|retention)/i, 'disk space'],
+    [
+      /\b(?:(?:disk|drive|storage) (?:\w+ )?fill|(?:out of|no|low on) (?:disk|space|storage))/i,
+      'full disk space',
+    ],
+    // People name their kind of file, or its directory, where the manual says "many files".
+    [/\b(?:photo|picture|thumbnail|video|movie|song|pdf)s?\b(?! card| memory)/i, 'exec many files'],
+    [
+      /\b(?:all|each|every) (?:\w+ ){1,2}in (?:\w+ )?(?:folder|directory)/i,
+      'exec each file parallel',
+    ],
   ];
   const added = terms.filter(([everyday]) => everyday.test(question)).map(([, term]) => term);
   return [...added, question].join(' ').match(/[\p{L}\p{N}]+/gu) ?? [];

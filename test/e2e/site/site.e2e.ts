@@ -34,6 +34,10 @@ const questions: Readonly<Record<string, RegExp>> = {
   'run a step only on the main branch': /#run-a-step-only-on-the-main-branch$/,
   'prevent two deployments at once': /#prevent-two-deployments-at-once$/,
   'limit the memory of a node': /#limit-the-memory-that-a-node-offers$/,
+  'resize all images in a folder': /^\/guides\/exec\.html#run-/,
+  'make thumbnails for my photos': /^\/guides\/exec\.html#run-/,
+  'rerun only the failed files': /#rerun-failed-files-or-resume-a-batch$/,
+  'disk is filling up': /^\/cluster\/disk-space\.html|#the-disk-is-full$/,
   'rename a node': /#rename-a-node$/,
 };
 
