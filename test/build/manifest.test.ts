@@ -44,7 +44,7 @@ test("the tarball has no scripts, and depends only on esbuild's binaries [full]"
     ['optionalDependencies'],
   );
   assert.deepEqual(packed['optionalDependencies'], esbuild['optionalDependencies']);
-  assert.deepEqual(packed['engines'], { node: '>=22' });
+  assert.deepEqual(packed['engines'], { node: '^22.21.0 || >=24.5.0' });
 });
 
 test('package.json is restored after npm fails to pack [full]', { skip }, async (t) => {
