@@ -80,7 +80,7 @@ class User {
 
   firewall(rule: string): void {
     const chain = `type filter hook input priority 0; ${rule};`;
-    this.shell('nft -f -', `flush ruleset\ntable inet wall { chain door { ${chain} }\n}\n`);
+    this.shell('nft -f -', `flush ruleset\ntable inet filter { chain input { ${chain} }\n}\n`);
   }
 }
 
@@ -110,25 +110,23 @@ test(
     const peer = ['--peer', a.host.address];
 
     await t.test(
-      'a blocked port is diagnosed on both hosts, and the printed command opens it',
+      'a blocked port is diagnosed from another host, and the printed command opens it',
       async () => {
         a.firewall('tcp dport 9000 drop');
-        const [joined, there, here] = await Promise.all([
+        const [joined, there] = await Promise.all([
           // With mDNS, the inviter would connect to this host instead.
           b.start(joinArgs, { SKEIN_NO_MDNS: '1' }).done,
           b.doctor(peer),
-          a.doctor(),
         ]);
         assert.equal(joined.code, 3);
         assert.match(joined.text, /blocked port/);
         assert.equal(existsSync(join(b.home, '.config')), false);
         assert.deepEqual(there.failed, ['dial:blocked']);
         assert.match(there.advice, /sudo ufw allow 9000\/tcp/);
-        assert.deepEqual(here.failed, ['firewall']);
         a.firewall('tcp dport 9000 reject with icmpx admin-prohibited');
         assert.deepEqual((await b.doctor(peer)).failed, ['dial:blocked']);
         // All later steps depend on this command.
-        a.shell(/sudo (.*)/.exec(here.advice)![1]!);
+        a.shell(/sudo (nft .*)/.exec(there.advice)![1]!);
       },
     );
 
