@@ -34,6 +34,7 @@ jobs:
           - vm
           - platforms
           - packaging
+          - next-app
           - old-releases
           - bench
     uses: ./.github/workflows/part.yml

@@ -15,7 +15,7 @@ jobs:
   part:
     name: ${{ inputs.part }}
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ inputs.part == 'soak' && 300 || 45 }}
+    timeout-minutes: ${{ inputs.part == 'soak' && 300 || inputs.part == 'next-app' && 90 || 45 }}
     # .ci/run needs root on Debian 12. Its tests create namespaces and mount disks.
     container:
       image: node:24-bookworm

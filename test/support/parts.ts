@@ -63,8 +63,8 @@ export const PREFIXES = {
     'e2e/releases/executable.',
     'e2e/releases/install.',
     'e2e/releases/mac.',
-    'e2e/releases/next-app/',
   ],
+  'next-app': ['e2e/releases/next-app/'],
   'old-releases': ['e2e/releases/', 'upgrade/'],
   bench: ['bench.', 'e2e/cli/work-benchmark.'],
 } as const satisfies Record<string, readonly string[]>;
