@@ -77,10 +77,9 @@ export async function repairOutage(shop: Shop): Promise<void> {
   assert.deepEqual(payments.confirmations.toSorted(), ids.toSorted());
 }
 
-/** `xargs` splits a long list among several commands. */
+/** `xargs` splits a long list among several commands, and runs none for an empty one. */
 function submittedIn(output: string): number {
   const counts = Array.from(output.matchAll(/^Submitted ([\d,]+) rerun/gm), ([, count]) => count!);
-  assert.notEqual(counts.length, 0, output);
   return counts.reduce((sum, count) => sum + Number(count.replaceAll(',', '')), 0);
 }
 
