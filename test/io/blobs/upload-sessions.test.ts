@@ -12,6 +12,7 @@ import { UPLOAD_KEPT_MS, UPLOADS_MAX } from '../../../src/io/blobs/limits.ts';
 import { UploadSessions } from '../../../src/io/blobs/upload-sessions.ts';
 import { isSkeinError, SkeinError } from '../../../src/errors.ts';
 import { BLOB_CHUNK_BYTES } from '../../../src/protocol/limits.ts';
+import { until } from '../../e2e/support/until.ts';
 import { testBlobs, type TestBlobs } from '../../support/node-blobs.ts';
 
 interface Lab extends TestBlobs {
@@ -133,8 +134,7 @@ test('a rejected upload reports its error, leaves no data behind and can be retr
   const bytes = randomBytes(BLOB_CHUNK_BYTES + 50);
   await assert.rejects(one.sessions.put('upload-1', 0, Readable.from([bytes])), /there is no room/);
   await assert.rejects(one.sessions.state('upload-1'), /there is no room/);
-  for (let turns = 0; turns < 1000 && one.halves().length > 0; turns++) await turn();
-  assert.deepEqual(one.halves(), []);
+  await until('the data is deleted', () => one.halves().length === 0);
   one.store.makeRoom = makeRoom;
   assert.equal(
     (await one.sessions.put('upload-1', 0, Readable.from([bytes]))).cid,
