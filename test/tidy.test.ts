@@ -186,7 +186,7 @@ test('the code always uses errorMessage() to get the message of a caught error',
 test('requests between nodes get their IDs from PendingRequests', () => {
   // These have their own rules for following the leader, ordering or flow control.
   const exempt =
-    /\/(?:pending-requests|chunk-requests|gateway|watch|leave-requests|result-outbox|worker)\.ts$/;
+    /\/(?:pending-requests|chunk-requests|attempts|watch|leave-requests|result-outbox|worker)\.ts$/;
   const runtime = sources.filter(
     ({ file }) => isInLayer(file, 'src/runtime') && !exempt.test(file),
   );
