@@ -80,6 +80,7 @@ export async function repairOutage(shop: Shop): Promise<void> {
 /** `xargs` splits a long list among several commands, and runs none for an empty one. */
 function submittedIn(output: string): number {
   const counts = Array.from(output.matchAll(/^Submitted ([\d,]+) rerun/gm), ([, count]) => count!);
+  assert.ok(counts.length > 0 || output === '', output);
   return counts.reduce((sum, count) => sum + Number(count.replaceAll(',', '')), 0);
 }
 
