@@ -64,7 +64,7 @@ export function holdReason(
   return isEarlier && hasEffects(spec, includesUnmarked) ? reasons[hold.cause] : undefined;
 }
 
-/** Of a repository's runs, only the scheduled ones are more than builds of commits or stand-ins. */
+/** A repository's run counts only if a schedule starts its pipeline. Builds of commits do not. */
 function startsTriggeredWork({ kind, repository }: Fire): boolean {
   return repository === undefined || (kind === 'schedule' && repository.build.role === 'pipeline');
 }
