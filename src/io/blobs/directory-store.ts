@@ -93,6 +93,8 @@ export interface HashedFile {
 export class DirectoryBlobStore implements BlobStore {
   readonly path: string;
   readonly #parts: FileHandles;
+  /** The partial files that are being removed. A new fetch must not resume from their chunks. */
+  readonly #dropping = new Map<Cid, Promise<void>>();
   readonly #whole: FileHandles;
   readonly #ahead = new SyncAhead((name, done) =>
     this.#parts.use(name, false, done, (fd, end) => fs.fdatasync(fd, end)),
@@ -291,7 +293,9 @@ export class DirectoryBlobStore implements BlobStore {
   }
 
   readPart(cid: Cid, offset: number, length: number, done: BlobDone<Uint8Array>): void {
-    readAt(this.#parts, cid, offset, length, done);
+    const dropped = this.#dropping.get(cid);
+    if (dropped === undefined) readAt(this.#parts, cid, offset, length, done);
+    else void dropped.then(() => this.readPart(cid, offset, length, done));
   }
 
   manifest(cid: Cid, done: BlobDone<Uint8Array>): void {
@@ -419,7 +423,12 @@ export class DirectoryBlobStore implements BlobStore {
   dropPart(cid: Cid, done: BlobDone): void {
     this.#ahead.forget(cid);
     this.#parts.forget(cid);
-    rm(path.join(this.path, PARTS, cid), { force: true }).then(() => done(), done);
+    const removed = rm(path.join(this.path, PARTS, cid), { force: true });
+    const dropped = Promise.allSettled([this.#dropping.get(cid), removed]).then(() => {
+      if (this.#dropping.get(cid) === dropped) this.#dropping.delete(cid);
+    });
+    this.#dropping.set(cid, dropped);
+    removed.then(() => done(), done);
   }
 
   parts(done: BlobDone<readonly StoredPart[]>): void {

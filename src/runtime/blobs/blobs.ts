@@ -384,8 +384,8 @@ export class Blobs implements LocalBlobs {
 
   /**
    * Fetches a second copy of a blob whose run finished `ageMs` ago. This must not change when the
-   * blob expires or is evicted. The copy's last-use time is therefore backdated by `ageMs`, and the
-   * source node does not count the read as a use.
+   * blob expires or is evicted. The copy therefore counts as last used `ageMs` before this request,
+   * and the source node does not count the read as a use.
    * @returns A function that cancels the fetch.
    */
   fetchForRepair(
@@ -399,10 +399,12 @@ export class Blobs implements LocalBlobs {
       return () => undefined;
     }
     if (!this.#wishes.has(cid)) this.#repairing.add(cid);
+    const requestedAt = this.#context.now();
     const end: FetchDone = (error) => {
       const blob = this.#here.get(cid);
-      if (this.#repairing.delete(cid) && blob !== undefined && ageMs > 0) {
-        const usedAt = Math.max(0, blob.usedAt - ageMs);
+      if (this.#repairing.delete(cid) && blob !== undefined) {
+        const waitedMs = Math.ceil(this.#context.now() - requestedAt);
+        const usedAt = Math.max(0, blob.usedAt - waitedMs - ageMs);
         this.#here.set(cid, { ...blob, usedAt });
         this.#store.touch(cid, usedAt);
       }

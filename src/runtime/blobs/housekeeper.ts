@@ -2,6 +2,7 @@
  * Keeps a node's blobs within their quota, and makes space for new blobs and executions. It measures
  * the disk for `SpaceAccounts`, and has `Sweeper` free what these say is missing.
  */
+import { formatCount } from '../../core/text/count.ts';
 import { sizeText } from '../../core/text/size.ts';
 import { SkeinError } from '../../errors.ts';
 import { refusedSpaceText, type DiskSpace } from '../../ports/disk.ts';
@@ -17,7 +18,7 @@ import type { BlobQuota } from './quota.ts';
 import { RecentMaximum } from './recent-maximum.ts';
 import { ReservedSpace } from './reserved-space.ts';
 import type { Fence } from '../../core/lib/ids.ts';
-import { type SweeperInit, Sweeper } from './sweeper.ts';
+import { type SweeperInit, type SweepReport, Sweeper } from './sweeper.ts';
 import { type Room, SpaceAccounts } from './space-accounts.ts';
 
 export interface HousekeeperInit extends SweeperInit {
@@ -164,7 +165,7 @@ export class Housekeeper {
       ? this.sweeper.alone(() => this.#lookAtRoom())
       : this.#lookAtRoom();
     if (missing() > 0) yield* this.#lookAtWork();
-    if (missing() > 0 && mayEvict) yield* this.sweeper.alone(() => this.#evict(missing()));
+    if (missing() > 0 && mayEvict) yield* this.sweeper.alone(() => this.#evict(missing, wanted));
     const isStored = this.#init.context.now() - this.#excessAt > DISK_SPACE_TTL_MS;
     if (isStored && this.accounts.excessBytes <= 0) this.accounts.endExcess();
   }
@@ -182,10 +183,31 @@ export class Housekeeper {
     return this.#noRoom('another result', undefined).message;
   }
 
-  *#evict(bytes: number): Flow {
-    if (bytes <= 0) return;
-    yield* this.sweeper.remove({ dryRun: false, bytes });
+  /**
+   * Frees what is missing, and measures the disk. Abandoned downloads are the last resort, and no
+   * part of the eviction, because they count towards no quota.
+   * @param diskBytes The space that is wanted on the disk.
+   * @returns The result of the last sweep, if there was one.
+   */
+  *#evict(missing: () => number, diskBytes: () => number): Flow<SweepReport | Error | undefined> {
+    if (missing() <= 0) return undefined;
+    const report = yield* this.sweeper.remove({ dryRun: false, bytes: missing() });
     yield* this.#lookAtRoom();
+    const isDiskShort = missing() > 0 && diskBytes() > this.accounts.workBytes;
+    return isDiskShort && (yield* this.#dropAbandoned())
+      ? yield* this.#evict(missing, diskBytes)
+      : report;
+  }
+
+  /** Removes all abandoned downloads, and returns whether there were any. */
+  *#dropAbandoned(): Flow<boolean> {
+    const { count, bytes } = yield* this.sweeper.dropParts(false, 'all');
+    if (count === 0) return false;
+    const text = `removed ${formatCount(count, 'partial download')} for lack of disk space, freeing ${sizeText(bytes)}`;
+    this.#init.context.note('info', 'blobs-removed', text);
+    this.#refused = undefined;
+    yield* this.#lookAtRoom();
+    return true;
   }
 
   *#lookAtWork(): Flow {
@@ -193,11 +215,9 @@ export class Housekeeper {
   }
 
   *#freeRoom(bytes: number, written: number): Flow<SkeinError | undefined> {
-    const missing = this.accounts.missing(bytes, written);
-    if (missing <= 0) return undefined;
-    const report = yield* this.sweeper.remove({ dryRun: false, bytes: missing });
-    yield* this.#lookAtRoom();
-    if (this.accounts.missing(bytes, written) <= 0) return undefined;
+    const missing = (): number => this.accounts.missing(bytes, written);
+    const report = yield* this.#evict(missing, () => bytes);
+    if (report === undefined || missing() <= 0) return undefined;
     let cause = report instanceof Error ? report : undefined;
     if (!(report instanceof Error) && report.enough)
       cause = new Error('the freed space was used again immediately');
@@ -235,7 +255,9 @@ export class Housekeeper {
     const report = yield* this.sweeper.alone(() =>
       this.sweeper.remove({ dryRun: false, bytes, isPartial: true }),
     );
-    return !(report instanceof Error) && report.bytes >= Math.min(bytes, this.accounts.slack);
+    const isEnough =
+      !(report instanceof Error) && report.bytes >= Math.min(bytes, this.accounts.slack);
+    return isEnough || (yield* this.#dropAbandoned());
   }
 
   /** Whether a blob has not fitted on a full or nearly full disk since this monotonic time. */
@@ -277,9 +299,10 @@ export class Housekeeper {
    */
   #squeeze(bytes: number, done: (freed: boolean) => void): void {
     this.writeFailed();
-    this.sweeper.sweep({ dryRun: false, bytes }, (error, report) =>
-      done(error === undefined && (report?.bytes ?? 0) > 0),
-    );
+    this.sweeper.sweep({ dryRun: false, bytes }, (error, report) => {
+      if (error === undefined && (report?.bytes ?? 0) > 0) done(true);
+      else run(this.#dropAbandoned(), { done });
+    });
   }
 
   #noRoom(what: string, cause: Error | undefined): SkeinError {

@@ -214,7 +214,7 @@ export const LEFTOVERS_KEPT_MS = 24 * 60 * 60_000;
  * sooner.
  */
 export const EXPIRY_RECHECK_MS = 60 * 60_000;
-/** How long an abandoned partial download is kept. */
+/** How long an abandoned partial download is kept, unless work would lack its space. */
 export const PART_KEPT_MS = 24 * 60 * 60_000;
 /** The share of the disk that blobs never use, regardless of the quota. */
 export const DISK_RESERVE_SHARE = 0.05;

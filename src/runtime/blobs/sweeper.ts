@@ -3,9 +3,10 @@
  * which blobs are needed, so nothing is removed while the leader is unreachable.
  */
 import { mutant } from '../../core/lib/mutants.ts';
+import { totalSize } from '../../core/lib/total-size.ts';
 import { sizeText } from '../../core/text/size.ts';
 import type { BlobStore, StoredPart } from '../../ports/blobs.ts';
-import { attempt, errorFirst, run, wait, type Flow } from '../flow.ts';
+import { all, attempt, errorFirst, run, wait, type Flow } from '../flow.ts';
 import { EXPIRY_RECHECK_MS, PART_KEPT_MS } from './limits.ts';
 import { recentMsOf } from './quota.ts';
 import { blobUsages, type BlobUsageInit } from './blob-usage.ts';
@@ -241,15 +242,26 @@ export class Sweeper {
     return next;
   }
 
-  /** Removes abandoned partial downloads, and returns their number and total size. */
-  *dropParts(dryRun: boolean): Flow<{ readonly count: number; readonly bytes: number }> {
+  /**
+   * Removes abandoned partial downloads, and returns their number and total size.
+   * @param which Whether to remove only those that are too old to be resumed.
+   */
+  *dropParts(
+    dryRun: boolean,
+    which: 'old' | 'all' = 'old',
+  ): Flow<{ readonly count: number; readonly bytes: number }> {
     const { context, store, blobs } = this.#init;
     const parts = yield* attempt<readonly StoredPart[]>((done) => store.parts(done));
     const now = context.ports.clock.wall();
-    const old = (parts instanceof Error ? [] : parts).filter(
-      ({ cid, usedAt }) => !blobs.isWanted(cid) && usedAt + PART_KEPT_MS <= now,
+    // A node that has stopped wants nothing, but resumes its downloads at the next start.
+    const chosen = (parts instanceof Error || context.stopped ? [] : parts).filter(
+      ({ cid, usedAt }) =>
+        !blobs.isWanted(cid) && (which === 'all' || usedAt + PART_KEPT_MS <= now),
     );
-    if (!dryRun) for (const { cid } of old) store.dropPart(cid, () => undefined);
-    return { count: old.length, bytes: old.reduce((sum, { size }) => sum + size, 0) };
+    const errors = dryRun
+      ? []
+      : yield* all(chosen.map(({ cid }) => attempt((done) => store.dropPart(cid, done))));
+    const dropped = chosen.filter((_, at) => errors[at] === undefined);
+    return { count: dropped.length, bytes: totalSize(dropped) };
   }
 }

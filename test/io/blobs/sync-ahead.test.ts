@@ -78,6 +78,18 @@ test('deletes a partial file whose last sync failed', async (t) => {
   assert.deepEqual(readdirSync(join(folder, 'parts')), []);
 });
 
+test('a new fetch does not find the chunks of a partial file that is being removed', async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), 'skein-parts-'));
+  const store = new DirectoryBlobStore(folder);
+  t.after(() => (store.close(), rmSync(folder, { recursive: true, force: true })));
+  const bytes = Buffer.from('half');
+  const { cid } = await hashBytes(bytes);
+  await new Promise((resolve) => store.writePart(cid, 0, bytes, resolve));
+  store.dropPart(cid, () => undefined);
+  const error = await new Promise((resolve) => store.readPart(cid, 0, bytes.length, resolve));
+  assert.match(String(error), /ENOENT/);
+});
+
 interface Ended {
   over: boolean;
   failure: Error | undefined;

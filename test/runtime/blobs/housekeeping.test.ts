@@ -148,6 +148,45 @@ test('deletes expired blobs and abandoned downloads, but keeps pinned blobs [ful
   assert.equal(holder.blobs.parts.size, 0);
 });
 
+for (const [name, reportedMib, realMib, isKept] of [
+  ['removes an abandoned download if no eviction makes space', 40, 40, false],
+  ['removes an abandoned download if the disk refuses a write', 80, 40, false],
+  ['keeps an abandoned download if an eviction makes space', 50, 50, true],
+] as const)
+  test(`${name} [full]`, () => {
+    const lab = new Lab('abandoned', 2);
+    const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
+    const one = file(20 * MIB);
+    lab.put(a, one);
+    lab.put(b, file(8 * MIB));
+    lab.run(RECENT_MS + 1000);
+    const { cid } = file(30 * MIB);
+    b.blobs.parts.set(cid, new Uint8Array(24 * MIB));
+    b.blobs.partsAt.set(cid, b.runtime!.context.ports.clock.wall());
+    b.blobs.bytesReported = reportedMib * MIB;
+    b.blobs.bytesMax = realMib * MIB;
+    lab.run(5000);
+    const fetch = lab.fetch(b, one.cid);
+    lab.until('the blob', () => fetch.ended, 30_000, 1);
+    assert.equal(fetch.error, undefined);
+    assert.ok(Buffer.from(one.bytes).equals(b.blobs.whole.get(one.cid)!.bytes));
+    assert.deepEqual([...b.blobs.parts.keys()], isKept ? [cid] : []);
+  });
+
+test('a copy for a repair counts as last used when it was requested [full]', () => {
+  const lab = new Lab('repaired', 2);
+  const [a, b] = lab.cluster.nodes as [SimNode, SimNode];
+  const one = file(20 * MIB);
+  lab.put(a, one);
+  const { process, runtime } = b.incarnation!;
+  const requestedAt = runtime.context.ports.clock.wall();
+  let hasEnded = false;
+  process.run(() => runtime.blobs.fetchForRepair(one.cid, 0, a.id, () => (hasEnded = true)));
+  lab.until('the copy', () => hasEnded, 30_000, 1);
+  assert.ok(runtime.context.ports.clock.wall() > requestedAt + 100);
+  assert.ok(runtime.blobs.get(one.cid)!.usedAt <= requestedAt);
+});
+
 test("files do not expire early when a node's clock is a month ahead [full]", () => {
   const lab = new Lab('ahead', 3);
   const nodes = lab.cluster.nodes as [SimNode, SimNode, SimNode];

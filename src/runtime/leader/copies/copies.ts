@@ -15,6 +15,7 @@ import {
   makesFinalArtifacts,
   presentHolders,
   consumedFiles,
+  copiesWanted,
   isAwaitedLeftOver,
 } from '../../../core/cell/state/files/copies.ts';
 import { blobsOfOutcome } from '../../../core/cell/spec/files/files.ts';
@@ -396,7 +397,7 @@ export class Copies {
     )
       return false;
     const stay = this.staying();
-    const wanted = Math.min(isWanted ? COPIES : 1, stay.size);
+    const wanted = Math.min(isWanted && !awaitsDelivery(module, stay) ? COPIES : 1, stay.size);
     const holders =
       came.size === 0 ? module.holders : [...new Set([...module.holders, ...came.keys()])];
     return holders.filter((node) => stay.has(node)).length < wanted;
@@ -572,6 +573,23 @@ export class Copies {
  */
 function isUnconfirmed({ run, index }: ModuleRecord): boolean {
   return run.unconfirmed.has(index);
+}
+
+/**
+ * Whether a streaming run's client is about to save the files from its own node, which makes them
+ * spent. A copy would mostly arrive after that, so it is left to repair, which begins a little later.
+ */
+function awaitsDelivery(
+  { run, template, holders }: ModuleRecord,
+  stay: ReadonlySet<NodeId>,
+): boolean {
+  const { delivers, readerNode } = run.spec;
+  return (
+    run.streams &&
+    delivers === true &&
+    holders.some((node) => node === readerNode && stay.has(node)) &&
+    copiesWanted(run.spec, template, readerNode) === 1
+  );
 }
 
 const nobody: ReadonlyMap<NodeId, number> = new Map();

@@ -9,6 +9,7 @@ import { blobsOfOutcome, filesOfParam } from '../../../../src/core/cell/spec/fil
 import type { RunSpec } from '../../../../src/core/cell/spec/types.ts';
 import type { ModuleRecord, RunRecord } from '../../../../src/core/cell/state/state.ts';
 import type { Cid } from '../../../../src/core/lib/ids.ts';
+import { AUDIT_SETTLE_MS } from '../../../../src/runtime/blobs/limits.ts';
 
 const ITEMS = Array.from({ length: 24 }, () => ({
   bytes: 600_000,
@@ -189,6 +190,22 @@ test("the client's machine keeps its results through a power loss, and then copi
   assert.equal(batch.record.phase, 'succeeded');
   batch.scene.boot(home!);
   batch.until('the copies', () => batch.uncopied(batch.results) === 0);
+});
+
+test("a streaming run copies the results of its client's machine only if they stay undelivered [full]", () => {
+  const batch = new Batch(EQUAL, { delivers: true }, undefined, VALUES);
+  const { process, runtime } = batch.witness.incarnation!;
+  const request = { type: 'delivered', run: batch.record.number, items: [] } as const;
+  process.run(() => runtime.request(request, () => undefined));
+  const madeAtHome = (): ModuleRecord[] =>
+    batch.recorded.filter(({ nodeId }) => nodeId === batch.witness.id);
+  batch.until('a result at home', () => madeAtHome().length > 0);
+  assert.ok(batch.record.streams);
+  const first = madeAtHome();
+  batch.scene.run(AUDIT_SETTLE_MS);
+  assert.ok(first.every((module) => onlyAtHome(batch).includes(module)));
+  batch.scene.run(2 * AUDIT_SETTLE_MS);
+  assert.ok(first.every((module) => !onlyAtHome(batch).includes(module)));
 });
 
 test('results with oneCopy go to the reader before it requests them [full]', () => {
