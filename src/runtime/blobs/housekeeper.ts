@@ -18,7 +18,7 @@ import type { BlobQuota } from './quota.ts';
 import { RecentMaximum } from './recent-maximum.ts';
 import { ReservedSpace } from './reserved-space.ts';
 import type { Fence } from '../../core/lib/ids.ts';
-import { type SweeperInit, type SweepReport, Sweeper } from './sweeper.ts';
+import { type Sweep, type SweeperInit, type SweepReport, Sweeper } from './sweeper.ts';
 import { type Room, SpaceAccounts } from './space-accounts.ts';
 
 export interface HousekeeperInit extends SweeperInit {
@@ -47,6 +47,8 @@ export class Housekeeper {
   #excessAt = -Infinity;
   /** The number of files that are on the disk and wait for an eviction, which may fail. */
   #filesWaiting = 0;
+  /** How often abandoned downloads have been removed for lack of space. */
+  #drops = 0;
   readonly #recentCapacity = new RecentMaximum(CAPACITY_REMEMBERED_MS);
   /**
    * The last request that failed for lack of space. Until `until`, requests of at least that size
@@ -194,15 +196,29 @@ export class Housekeeper {
     const report = yield* this.sweeper.remove({ dryRun: false, bytes: missing() });
     yield* this.#lookAtRoom();
     const isDiskShort = missing() > 0 && diskBytes() > this.accounts.workBytes;
-    return isDiskShort && (yield* this.#dropAbandoned())
-      ? yield* this.#evict(missing, diskBytes)
-      : report;
+    if (report instanceof Error || !isDiskShort) return report;
+    return (yield* this.#dropAbandoned()) ? yield* this.#evict(missing, diskBytes) : report;
+  }
+
+  /**
+   * Frees space after a write has found the disk full. Several writes may fail together, so the
+   * downloads that were removed for another one count too.
+   * @returns Whether an eviction has freed `enoughBytes`, or abandoned downloads were removed.
+   */
+  *#relieve(sweep: Sweep, enoughBytes: number): Flow<boolean> {
+    const drops = this.#drops;
+    const report = yield* this.sweeper.alone(() => this.sweeper.remove(sweep));
+    if (report instanceof Error) return false;
+    if (report.bytes >= enoughBytes) return true;
+    yield* this.sweeper.alone(() => this.#dropAbandoned());
+    return this.#drops > drops;
   }
 
   /** Removes all abandoned downloads, and returns whether there were any. */
   *#dropAbandoned(): Flow<boolean> {
     const { count, bytes } = yield* this.sweeper.dropParts(false, 'all');
     if (count === 0) return false;
+    this.#drops++;
     const text = `removed ${formatCount(count, 'partial download')} for lack of disk space, freeing ${sizeText(bytes)}`;
     this.#init.context.note('info', 'blobs-removed', text);
     this.#refused = undefined;
@@ -252,12 +268,8 @@ export class Housekeeper {
   *evictForExecution(): Flow<boolean> {
     yield* this.#lookAtRoom();
     const bytes = Math.max(this.accounts.room!.diskFreeBytes, this.accounts.slack);
-    const report = yield* this.sweeper.alone(() =>
-      this.sweeper.remove({ dryRun: false, bytes, isPartial: true }),
-    );
-    const isEnough =
-      !(report instanceof Error) && report.bytes >= Math.min(bytes, this.accounts.slack);
-    return isEnough || (yield* this.#dropAbandoned());
+    const enoughBytes = Math.min(bytes, this.accounts.slack);
+    return yield* this.#relieve({ dryRun: false, bytes, isPartial: true }, enoughBytes);
   }
 
   /** Whether a blob has not fitted on a full or nearly full disk since this monotonic time. */
@@ -299,10 +311,7 @@ export class Housekeeper {
    */
   #squeeze(bytes: number, done: (freed: boolean) => void): void {
     this.writeFailed();
-    this.sweeper.sweep({ dryRun: false, bytes }, (error, report) => {
-      if (error === undefined && (report?.bytes ?? 0) > 0) done(true);
-      else run(this.#dropAbandoned(), { done });
-    });
+    run(this.#relieve({ dryRun: false, bytes }, 1), { done });
   }
 
   #noRoom(what: string, cause: Error | undefined): SkeinError {

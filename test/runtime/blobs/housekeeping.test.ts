@@ -173,6 +173,24 @@ for (const [name, reportedMib, realMib, isKept] of [
     assert.deepEqual([...b.blobs.parts.keys()], isKept ? [cid] : []);
   });
 
+test('the removal of an abandoned download helps all writes that have failed together [full]', () => {
+  const lab = new Lab('together', 2);
+  const [node] = lab.cluster.nodes as [SimNode];
+  const { process, runtime } = node.incarnation!;
+  const { cid } = file(30 * MIB);
+  node.blobs.parts.set(cid, new Uint8Array(8 * MIB));
+  node.blobs.partsAt.set(cid, runtime.context.ports.clock.wall());
+  const answers: boolean[] = [];
+  const squeeze = (): void =>
+    process.run(() => runtime.blobs.room.squeeze(MIB, (isFreed) => answers.push(isFreed)));
+  squeeze();
+  squeeze();
+  lab.until('both answers', () => answers.length === 2, 5000, 1);
+  squeeze();
+  lab.until('the third answer', () => answers.length === 3, 5000, 1);
+  assert.deepEqual(answers, [true, true, false]);
+});
+
 test('a copy for a repair counts as last used when it was requested [full]', () => {
   const lab = new Lab('repaired', 2);
   const [a, b] = lab.cluster.nodes as [SimNode, SimNode];

@@ -583,10 +583,11 @@ function awaitsDelivery(
   { run, template, holders }: ModuleRecord,
   stay: ReadonlySet<NodeId>,
 ): boolean {
-  const { delivers, readerNode } = run.spec;
+  const { isReaderLocal, readerNode } = run.spec;
   return (
     run.streams &&
-    delivers === true &&
+    isReaderLocal === true &&
+    makesFinalArtifacts(run.spec, template) &&
     holders.some((node) => node === readerNode && stay.has(node)) &&
     copiesWanted(run.spec, template, readerNode) === 1
   );

@@ -89,7 +89,7 @@ export class LiveCopies {
     }
   }
 
-  /** `Copies` handles the artifacts of other modules, because it may have to rebuild them. */
+  /** `Copies` decides about the artifacts of other modules, because it may have to rebuild them. */
   #isResponsible(run: RunRecord, module: number, root: BlobRoot): boolean {
     const { cid, tree, isPack, isLog, isTransient } = root;
     if (module !== SUBMITTED)
