@@ -5,6 +5,7 @@ import { isKept } from '../retention/kept.ts';
 import { producedBlobRefs } from '../state/files/blob-refs.ts';
 import { ok, type Applied, rejected } from '../spec/reply.ts';
 import { forgetOrigin, originsOf } from '../state/lineage/lineage.ts';
+import { unindexFinishedRepair } from '../state/finished/repair-index.ts';
 import { dropSource } from '../state/finished/stored-specs.ts';
 import { isRunFinal, type CellState, type RunRecord } from '../state/state.ts';
 import type { CellEvent } from '../spec/types.ts';
@@ -111,6 +112,7 @@ export function dropRecord(state: CellState, run: RunRecord): void {
 export function unlistFinished(state: CellState, run: RunRecord): void {
   dropSource(state, run);
   state.finished.delete(run.number);
+  unindexFinishedRepair(state, run);
   state.finishedModules -= run.modules.length;
   state.finishedBytes -= weightOf(run, 'bytes');
 }

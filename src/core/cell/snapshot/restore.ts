@@ -42,6 +42,7 @@ import { newRunInSlices } from '../state/run-record.ts';
 import { checkInSlices } from '../spec/run-spec.ts';
 import { capabilitiesFit } from '../rules/sessions.ts';
 import { addPermit, takePermits } from '../state/scheduling/permits.ts';
+import { indexFinishedRepair } from '../state/finished/repair-index.ts';
 import { addSource } from '../state/finished/stored-specs.ts';
 import { textsOf } from '../spec/encoding/record-encoding.ts';
 import { readSpecInSlices } from '../spec/encoding/spec-encoding.ts';
@@ -802,6 +803,7 @@ function* deriveRun(state: CellState, run: RunRecord, slice: Slice): Generator<u
 
 function addFinished(state: CellState, run: RunRecord): void {
   state.finished.set(run.number, run);
+  indexFinishedRepair(state, run);
   if (run.source !== null) addSource(state, run);
   state.finishedModules += run.modules.length;
   state.finishedBytes += weightOf(run, 'bytes');

@@ -673,6 +673,8 @@ export interface CellState {
   sourceBytes: number;
   /** Derived: the finished runs that have `isFailedJob` and their full spec, in no fixed order. */
   readonly failedJobs: Map<RunNumber, RunRecord>;
+  /** Derived: the finished runs that have `repairs`, by that failure ID. */
+  readonly finishedRepairs: Map<string, Set<RunRecord>>;
   /** What recently finished runs can share with the next ones. It only saves memory. */
   readonly sharedParts: SharedParts;
   /** The remembered request keys, oldest first. */
@@ -808,6 +810,7 @@ export function createCell(hooks: CellHooks): CellState {
     sources: new Map(),
     sourceBytes: 0,
     failedJobs: new Map(),
+    finishedRepairs: new Map(),
     sharedParts: new SharedParts(),
     requests: new Map(),
     requestHorizon: 0,

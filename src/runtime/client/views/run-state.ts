@@ -17,15 +17,6 @@ import {
 } from '../../../core/cell/waits/status.ts';
 import type { RunState } from '../../../core/text/run-states.ts';
 
-/** The highest run number for each failure ID, among the failed reruns and among all ended ones. */
-interface NewestAttempts {
-  readonly appliedIndex: number;
-  readonly failed: Map<string, number>;
-  readonly cancelled: Map<string, number>;
-}
-
-const attemptsByState = new WeakMap<CellState, NewestAttempts>();
-
 /** @param now The current log time in Unix milliseconds. */
 export function stateOfRun(state: CellState, run: RunRecord, now: number): RunState {
   const { phase } = run;
@@ -43,26 +34,16 @@ function stateOfFailure(state: CellState, run: RunRecord, phase: 'failed' | 'can
     return 'replaced';
   const repair = repairOf(state, run);
   if (repair !== undefined) return repair.hasSucceeded ? 'repaired' : 'rerun';
-  const newest = newestAttempts(state)[phase];
-  const isSuperseded =
-    newest.size > 0 && failureIdsOf(state, run).some((id) => (newest.get(id) ?? 0) > run.number);
-  return isSuperseded ? 'rerun' : phase;
+  return hasLaterAttempt(state, run) ? 'rerun' : phase;
 }
 
 /** A cancelled rerun does not stand for a failure, which would otherwise no longer be counted. */
-function newestAttempts(state: CellState): NewestAttempts {
-  const { appliedIndex } = state;
-  const known = attemptsByState.get(state);
-  if (known?.appliedIndex === appliedIndex) return known;
-  const [failed, cancelled] = [new Map<string, number>(), new Map<string, number>()];
-  for (const { spec, phase, number } of state.finished.values()) {
-    if (spec.repairs === undefined || phase === 'succeeded') continue;
-    for (const newest of phase === 'failed' ? [failed, cancelled] : [cancelled])
-      newest.set(spec.repairs, Math.max(number, newest.get(spec.repairs) ?? 0));
-  }
-  const attempts = { appliedIndex, failed, cancelled };
-  attemptsByState.set(state, attempts);
-  return attempts;
+function hasLaterAttempt(state: CellState, run: RunRecord): boolean {
+  const { finishedRepairs } = state;
+  if (finishedRepairs.size === 0) return false;
+  const isLater = ({ number, phase }: RunRecord): boolean =>
+    number > run.number && (phase === 'failed' || phase === run.phase);
+  return failureIdsOf(state, run).some((id) => finishedRepairs.get(id)?.values().some(isLater));
 }
 
 /** Returns when a job's `delay` or the backoff before its next attempt ends, or 0 if it has neither. */

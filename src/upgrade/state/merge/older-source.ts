@@ -12,6 +12,7 @@ import type { CellEvent } from '../../../core/cell/spec/types.ts';
 import { findRun, isLatest } from '../../../core/cell/state/accessors.ts';
 import type { Origin } from '../../../core/cell/state/lineage/lineage-state.ts';
 import { editRun } from '../../../core/cell/state/mutate.ts';
+import { indexFinishedRepair } from '../../../core/cell/state/finished/repair-index.ts';
 import { recordRepair, withRepairs } from '../../../core/cell/state/requests/repairs.ts';
 import { rememberForeignKeys } from '../../../core/cell/state/requests/requests.ts';
 import { indexLiveRun } from '../../../core/cell/state/scheduling/live-runs.ts';
@@ -98,8 +99,10 @@ export function completeRepair(state: CellState, sender: Sender, run: RunRecord)
   const migrated = withRepairs(state, spec, findRun(state, earlier));
   if (migrated === spec) return;
   editRun(state, run).spec = migrated;
-  if (isRunFinal(run.phase)) recordRepair(state, run);
-  else indexLiveRun(state, run);
+  if (isRunFinal(run.phase)) {
+    recordRepair(state, run);
+    indexFinishedRepair(state, run);
+  } else indexLiveRun(state, run);
 }
 
 /**

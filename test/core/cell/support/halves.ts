@@ -111,7 +111,17 @@ export function isWhole({ state }: TestCell): void {
   const again = fromSections(sections.header, encodeBody(sections), hooks);
   assert.equal(stateHash(again), stateHash(state));
   assert.deepEqual(state.liveByLabel, again.liveByLabel);
+  assert.deepEqual(repairNumbers(state), repairNumbers(again));
   const live = [...state.runs.values()].filter(({ summary }) => !summary);
   assert.ok(live.every((run) => state.live.has(run)));
   assert.deepEqual([state.live.size, again.live.size], [live.length, live.length]);
+}
+
+function repairNumbers({ finishedRepairs }: CellState): Map<string, Set<number>> {
+  return new Map(
+    Array.from(finishedRepairs, ([id, runs]) => [
+      id,
+      new Set([...runs].map(({ number }) => number)),
+    ]),
+  );
 }

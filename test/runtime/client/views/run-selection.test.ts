@@ -12,6 +12,7 @@ import {
   type SelectedRuns,
   type SelectionRequest,
 } from '../../../../src/runtime/client/views/run-selection.ts';
+import { stateOfRun } from '../../../../src/runtime/client/views/run-state.ts';
 import { queueCounts } from '../../../../src/runtime/client/views/task-counts.ts';
 import { BacklogCell, taskRun } from '../../../core/cell/support/backlog-cell.ts';
 import { failed } from '../../../core/cell/support/cells.ts';
@@ -84,6 +85,37 @@ test('lists and the queue give each job the same state', () => {
     assert.deepEqual(listed(cell, { state }).runs.map(shownState), [state]);
   cell.now += 2 * HOUR_MS;
   assert.equal(listed(cell, { state: 'ready' }).count, 2);
+});
+
+test('only the newest retained attempt of a job counts as failed', () => {
+  const cell = new BacklogCell();
+  const stateOf = (run: number) => stateOfRun(cell.state, cell.state.runs.get(run)!, cell.now);
+  const first = cell.start().run;
+  cell.finish(first, failed());
+  const second = rerun(cell, first);
+  cell.finish(second, failed());
+  const [third, fourth] = [0, 1].map(() => {
+    const run = rerun(cell, second);
+    cell.apply({ type: 'cancel', run, reason: '' });
+    return run;
+  }) as [number, number];
+  const states = [first, second, third, fourth].map(stateOf);
+  assert.deepEqual(states, ['rerun', 'failed', 'rerun', 'cancelled']);
+  isWhole(cell);
+  cell.apply({ type: 'retire', runs: [second, fourth] });
+  assert.deepEqual([first, third].map(stateOf), ['failed', 'cancelled']);
+  isWhole(cell);
+});
+
+test('the state of one failed job needs no scan of the other runs', (t) => {
+  const cell = new BacklogCell();
+  const [first, other] = [cell.start().run, cell.start().run];
+  for (const run of [first, other]) cell.finish(run, failed());
+  cell.finish(rerun(cell, first), failed());
+  const { runs, finished } = cell.state;
+  for (const all of [runs, finished]) t.mock.method(all, 'values', () => assert.fail('a scan'));
+  const states = [first, other].map((run) => stateOfRun(cell.state, runs.get(run)!, cell.now));
+  assert.deepEqual(states, ['rerun', 'failed']);
 });
 
 for (const [form, start] of [

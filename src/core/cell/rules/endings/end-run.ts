@@ -20,6 +20,7 @@ import { announceQueued } from '../../state/trigger-runs.ts';
 import { recordResult } from '../../../../features/triggers/core/occasions/results.ts';
 import { weightOf } from '../../retention/load.ts';
 import { unindexLiveRun } from '../../state/scheduling/live-runs.ts';
+import { indexFinishedRepair } from '../../state/finished/repair-index.ts';
 import { recordRepair } from '../../state/requests/repairs.ts';
 import { forgetStartedJobs } from '../../state/requests/started-jobs.ts';
 import { failuresText } from '../lists/items.ts';
@@ -85,6 +86,7 @@ export function endRun(
   state.finishedModules += run.modules.length;
   state.finishedBytes += weightOf(run, 'bytes');
   state.finished.set(run.number, run);
+  indexFinishedRepair(state, run);
   events.push({ type: 'runFinal', run: run.number, runId: run.runId, phase, at: state.now });
   if (hasNewResults) events.push({ type: 'runAdopted', run: run.number });
   leaveGroup(state, run, events);
