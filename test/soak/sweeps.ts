@@ -4,6 +4,7 @@ import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
+import { TEST_MS_MAX } from '../support/time-limits.ts';
 import type { SoakCase } from './soak-case.ts';
 
 /** Each case has four sweeps, which stop at whichever of these limits they reach first. */
@@ -26,6 +27,7 @@ async function sweep(options: readonly string[]): Promise<void> {
 export const sweepCases: readonly SoakCase[] = ['2', '3', '5'].map((nodes) => ({
   name: `sweep-${nodes}`,
   what: `fresh seeds with ${nodes} nodes violate no invariant`,
+  timeoutMs: 4 * TEST_MS_MAX,
   async body(t) {
     await t.test('with ordinary faults', () => sweep(['--nodes', nodes]));
     await t.test('with takeovers and merges', () => sweep(['--nodes', nodes, '--parting']));

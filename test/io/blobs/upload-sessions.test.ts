@@ -218,6 +218,8 @@ test('an interrupted upload gives way to one that needs its space', async (t) =>
   const total = 100 * BLOB_CHUNK_BYTES;
   let free = 0;
   one.store.diskSpace = (done) => done(undefined, { total, free });
+  // The housekeeper would refuse these uploads as soon as it has measured the disk again.
+  one.store.makeRoom = () => Promise.resolve();
   await put('in-vain');
   assert.equal(one.halves().length, 1, 'its space would not have been enough');
   free = 4.5 * BLOB_CHUNK_BYTES;
