@@ -1,12 +1,12 @@
 /**
- * Asks nodes to return queued claims. Only a node knows whether it has started a claim, so the
+ * Asks nodes to return claims. Only a node knows whether it has started a claim, so the
  * claim stays live until the node declines it.
  */
 import type { ModuleRecord } from '../../../core/cell/state/state.ts';
 import type { CellId, Fence, NodeId } from '../../../core/lib/ids.ts';
 import type { NodeContext } from '../../context.ts';
 
-/** A recall is repeated after this long if its claim is still queued. */
+/** A recall is repeated after this long if its claim is still wanted back. */
 const RECALL_AGAIN_MS = 200;
 
 export class Recalls {

@@ -28,6 +28,11 @@ export interface Reconciled {
    * rebuilt or another cell may be running the module.
    */
   readonly late: readonly RunningClaim[];
+  /**
+   * Late claims of exclusive modules. An earlier `assign` may still reach the worker, so they last
+   * until it declines them.
+   */
+  readonly recall: readonly ModuleRecord[];
   /** Executions that the worker should stop. */
   readonly stop: readonly Fence[];
 }
@@ -43,7 +48,7 @@ export function reconcile(
   before: number,
 ): Reconciled {
   const record = state.sessions.get(session.id);
-  if (record === undefined) return { assign: [], late: [], stop: [] };
+  if (record === undefined) return { assign: [], late: [], recall: [], stop: [] };
   const reported = new Set(running.map((claim) => claim.fence));
   const stop: Fence[] = [];
   for (const { run, module, fence } of running) {
@@ -70,12 +75,14 @@ export function reconcile(
       session.assigned.delete(fence);
   const assign: Array<{ module: ModuleRecord; fence: Fence }> = [];
   const late: RunningClaim[] = [];
+  const recall: ModuleRecord[] = [];
   for (const [fence, module] of record.claims) {
     if (reported.has(fence) || (session.assigned.get(fence) ?? -Infinity) > before) continue;
     if (mayBeAssigned(module) && !isLeftToOthers(state, module)) assign.push({ module, fence });
+    else if (isExclusive(specOf(module))) recall.push(module);
     else late.push({ run: module.run.number, module: module.index, fence });
   }
-  return { assign, late, stop };
+  return { assign, late, recall, stop };
 }
 
 /**
