@@ -41,9 +41,10 @@ function stateOfFailure(state: CellState, run: RunRecord, phase: 'failed' | 'can
 function hasLaterAttempt(state: CellState, run: RunRecord): boolean {
   const { finishedRepairs } = state;
   if (finishedRepairs.size === 0) return false;
-  const isLater = ({ number, phase }: RunRecord): boolean =>
-    number > run.number && (phase === 'failed' || phase === run.phase);
-  return failureIdsOf(state, run).some((id) => finishedRepairs.get(id)?.values().some(isLater));
+  for (const id of failureIdsOf(state, run))
+    for (const { number, phase } of finishedRepairs.get(id) ?? [])
+      if (number > run.number && (phase === 'failed' || phase === run.phase)) return true;
+  return false;
 }
 
 /** Returns when a job's `delay` or the backoff before its next attempt ends, or 0 if it has neither. */
