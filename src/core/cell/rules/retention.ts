@@ -81,7 +81,7 @@ export function tombstoneOf(
     at,
     cause,
     isConclusive: isConclusive(run),
-    endsDuplicates: endsDuplicates(run),
+    endsDuplicates: endsDuplicates(state, run),
   };
 }
 

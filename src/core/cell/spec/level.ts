@@ -59,6 +59,8 @@ export const featureLevels = {
   provisionalTerms: 11,
   /** An imported run or job takes its ID from another that has it as an alias, also from a stored one. */
   reclaimedAliases: 11,
+  /** A failed run in which no effectful module or item has started lets its duplicate continue. */
+  onlyStartedEffects: 11,
 } satisfies Record<string, number>;
 
 type Feature = keyof typeof featureLevels;

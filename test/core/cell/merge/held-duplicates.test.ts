@@ -110,6 +110,17 @@ test('a suspended run continues when its duplicate fails, unless a side effect w
   }
 });
 
+test('an effectful list without items does not make a failure end its duplicate', () => {
+  const foreach = { source: { type: 'list', values: [] }, parallelMax: 0, failFast: true } as const;
+  const pay = module('pay', [0], { effectful: true, foreach });
+  const { here, there, ours, theirs } = sides(chain.with(1, pay));
+  does(there, theirs, 'succeed 0');
+  assert.equal(runOf(there, theirs).modules[1]!.phase, 'succeeded');
+  merge(there, here);
+  does(here, theirs, 'fail 2');
+  assert.deepEqual([runOf(here, theirs).phase, runOf(here, ours).phase], ['failed', 'queued']);
+});
+
 test('a suspended run does not restart its side effect when its duplicate fails at the same module', () => {
   const modules = [module('pay', [], { effectful: true }), module('log'), module('pack', [1])];
   const { here, there, ours, theirs } = sides(modules);

@@ -92,7 +92,7 @@ function cancelIfOver(state: CellState, run: RunRecord, events: CellEvent[]): vo
     if (other.phase === 'cancelled' && mutant(state.hooks, 'duplicate-repeats-cleanup'))
       return false;
     if (wouldRestartEffect(state, run, other) || wouldRepeatFailure(state, run, other)) return true;
-    return endsDuplicates(other, run) || mutant(state.hooks, 'twins-end-each-other');
+    return endsDuplicates(state, other, run) || mutant(state.hooks, 'twins-end-each-other');
   });
   const cancel = cancelOf(state, run);
   const replaced = others.find((other) => other.cancelCode === 'replaced');

@@ -3,6 +3,7 @@
  * depends on which cell asks. See src/core/cell/merge/DESIGN.md.
  */
 import { mutant } from '../../../lib/mutants.ts';
+import { supports } from '../../spec/level.ts';
 import { runIdOf } from '../../spec/run-id.ts';
 import { cancelledFor, hasEffects, isRejected, moduleName, specOf } from '../accessors.ts';
 import {
@@ -104,11 +105,13 @@ export function holderOfRun(state: CellState, run: RunRecord): RunRecord | undef
  * After a cancel, a duplicate may likewise still clean up unless that would repeat an effect.
  * @param duplicate By default, one that has not started.
  */
-export function endsDuplicates(run: RunRecord, duplicate?: RunRecord): boolean {
+export function endsDuplicates(state: CellState, run: RunRecord, duplicate?: RunRecord): boolean {
   const isCalledOff = run.phase === 'cancelled' && ['user', 'replaced'].includes(run.cancelCode);
   if (run.phase !== 'failed' && !isCalledOff) return run.phase === 'succeeded';
   if (run.modules.some(isRejected)) return true;
   if (duplicate === undefined) return run.cancelCode === 'replaced' || hasEffects(run);
+  // A `foreach` module succeeds without any effect if its list is empty or all its items are skipped.
+  if (!hasEffects(run) && supports(state.level, 'onlyStartedEffects')) return false;
   const effects = duplicate.modules.filter((module) => specOf(module).effectful);
   // An effect that is in progress need not start again.
   const reached = new Map(
