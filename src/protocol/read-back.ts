@@ -66,7 +66,7 @@ function shortenedOrFailed(outcome: Outcome): Outcome {
     else culprit ??= describeField(field, value);
   }
   const message = `${culprit ?? 'the result'} cannot be stored: ${problem}`;
-  return withOutputError(kept, message);
+  return readBackOutcome(withOutputError(kept, message));
 }
 
 /** Drops an outcome's values and fails it. An earlier error keeps its code. */

@@ -77,6 +77,11 @@ test('a worker passes on a result in the form that another node would decode', (
   assert.equal(JSON.stringify(outcome.values), '{"row":{"zone":"\uFEFFid","a":"half \uFFFD"}}');
 });
 
+test('the failure that replaces a result also has that form', () => {
+  const { outcome } = storableResult(itemOf({ ...succeeded(), values: { deep }, unread: 0 }));
+  assert.deepEqual(outcome, sent(outcome));
+});
+
 test('an error that is too long to store is shortened, and keeps its code', () => {
   const error = { code: 'MODULE_THREW', message: 'x'.repeat(100_000) };
   const stored = sent(storableResult(itemOf({ ...failed(), error })).outcome).error!;
