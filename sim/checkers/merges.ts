@@ -13,7 +13,12 @@ import {
   isRejected,
   moduleName,
 } from '../../src/core/cell/state/accessors.ts';
-import { countOf, type CellState, type RunRecord } from '../../src/core/cell/state/state.ts';
+import {
+  countOf,
+  type CellState,
+  type ModuleRecord,
+  type RunRecord,
+} from '../../src/core/cell/state/state.ts';
 import type { CellId, RunId } from '../../src/core/lib/ids.ts';
 import type { Ledger } from '../ledger.ts';
 import type { Applied, Checker, Report } from './checker.ts';
@@ -30,6 +35,8 @@ interface Success extends Position {
   /** The length of the module's `foreach` list, if it has one. */
   readonly items?: number | undefined;
   readonly isWait?: boolean;
+  /** The result of `executionsOf`, which tells this success from that of another copy of the run. */
+  readonly executions: string;
   /** Whether a cell that the success had reached has removed its record of the run. */
   readonly isRemoved?: boolean;
 }
@@ -50,6 +57,8 @@ export class MergeChecker implements Checker {
   readonly #remade = new Set<string>();
   /** The entry that accepted each run which a client has submitted. */
   readonly #accepted = new Map<string, Acceptance>();
+  /** The records that a merge has imported, by cell and run ID. That merge need not have finished. */
+  readonly #imported = new Map<string, RunRecord>();
 
   constructor(report: Report, knowledge: Knowledge, ledger: Ledger) {
     this.#knowledge = knowledge;
@@ -67,8 +76,10 @@ export class MergeChecker implements Checker {
       if (run === undefined) continue;
       if (event.type === 'runSubmitted' && command?.type !== 'adopt' && run.runId.endsWith(cell))
         this.#accepted.set(run.runId, { cell, index: entry.index, number: run.number });
+      if (command?.type === 'adopt') this.#imported.set(`${cell} ${run.runId}`, run);
       const success = { cell, index: entry.index, runId: run.runId, requestKey: run.requestKey };
-      if (event.type === 'runFinal' && run.phase === 'succeeded') this.#successes.push(success);
+      if (event.type === 'runFinal' && run.phase === 'succeeded')
+        this.#successes.push({ ...success, executions: executionsOf(run.modules) });
       const module = event.type === 'module' ? run.modules[event.module] : undefined;
       if (event.type !== 'module' || module === undefined) continue;
       const name = moduleName(module);
@@ -77,6 +88,7 @@ export class MergeChecker implements Checker {
         this.#successes.push({
           ...success,
           name,
+          executions: executionsOf([module]),
           items: run.expansions.get(module.template)?.count,
           isWait: waitOf(module) !== undefined,
         });
@@ -89,9 +101,12 @@ export class MergeChecker implements Checker {
   /** A removed record takes its successes with it. Those that only another copy has still count. */
   removed(cell: CellId, runId: RunId): void {
     const id = this.#ledger.canonicalId(runId);
+    const imported = this.#imported.get(`${cell} ${runId}`);
+    const hasReached = (one: Success): boolean =>
+      this.#knowledge.knows(cell, one) || (imported !== undefined && hasSuccess(imported, one));
     const remaining: Success[] = [];
     for (const one of this.#successes)
-      if (this.#ledger.canonicalId(one.runId) === id && this.#knowledge.knows(cell, one))
+      if (this.#ledger.canonicalId(one.runId) === id && hasReached(one))
         this.#removedSuccesses.push({ ...one, isRemoved: true });
       else remaining.push(one);
     this.#successes = remaining;
@@ -184,4 +199,15 @@ export class MergeChecker implements Checker {
       );
     }
   }
+}
+
+function executionsOf(modules: readonly ModuleRecord[]): string {
+  return modules.map(({ acceptedFence }) => acceptedFence).join();
+}
+
+function hasSuccess(run: RunRecord, { name, executions }: Success): boolean {
+  if (name === undefined)
+    return run.phase === 'succeeded' && executionsOf(run.modules) === executions;
+  const module = run.modules.find((one) => moduleName(one) === name);
+  return module?.phase === 'succeeded' && executionsOf([module]) === executions;
 }
