@@ -201,11 +201,13 @@ export class MergeChecker implements Checker {
   }
 }
 
+/** Returns '' if the modules have no execution of their own, such as those with cached results. */
 function executionsOf(modules: readonly ModuleRecord[]): string {
-  return modules.map(({ acceptedFence }) => acceptedFence).join();
+  return modules.flatMap(({ acceptedFence }) => (acceptedFence === 0 ? [] : acceptedFence)).join();
 }
 
 function hasSuccess(run: RunRecord, { name, executions }: Success): boolean {
+  if (executions === '') return false;
   if (name === undefined)
     return run.phase === 'succeeded' && executionsOf(run.modules) === executions;
   const module = run.modules.find((one) => moduleName(one) === name);
