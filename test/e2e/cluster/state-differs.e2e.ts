@@ -42,7 +42,11 @@ async function plant(cluster: Cluster, node: TestNode): Promise<TestNode> {
   for (const run of state.runs.values()) Object.assign(run, { reason: PLANTED });
   const { entries } = inspected.recovered;
   // Salvaging records no terms, so two planted nodes would also differ from each other.
-  for (const entry of entries) recordTerm(state, entry, config!);
+  let configAtEntry = config!;
+  for (const entry of entries) {
+    configAtEntry = entry.config ?? configAtEntry;
+    recordTerm(state, entry, configAtEntry);
+  }
   const { index, term } = entries.at(-1)!;
   rmSync(folder, { recursive: true });
   mkdirSync(folder);
