@@ -7,6 +7,7 @@ import { isMixed } from '../images/pins.ts';
 import { fullSpecOf } from '../rules/reopen.ts';
 import { cancelledFor, isRejected, specOf } from '../state/accessors.ts';
 import { isValidSuccess } from '../rules/partitions/foreign-results.ts';
+import { supports } from '../spec/level.ts';
 import { topologicalOrder } from '../spec/needs.ts';
 import type { ModuleSpec, RunSpec } from '../spec/types.ts';
 import { FAILURE, isExcused, isFault, SUCCESS } from '../state/conditions.ts';
@@ -22,7 +23,7 @@ import {
 import { ancestorsOfAll, waitsOf } from '../waits/status.ts';
 import { outlives } from './executions.ts';
 import { counterpart, hasBegun, isInProgress, lastFence, sameResults } from './pairs.ts';
-import { hasUsedOwnResult } from './used-results.ts';
+import { hasUsedOwnResult, type EffectFilter } from './used-results.ts';
 import { isUnreached } from '../state/lists/node-lists.ts';
 import { hasNoteCode } from '../state/notes/note-codes.ts';
 import {
@@ -64,10 +65,10 @@ export function fateOf(state: CellState, own: RunRecord, foreign: RunRecord): Fa
   const isActing =
     own.modules.some((module) => module.session !== 0 && specOf(module).effectful) &&
     !mutant(state.hooks, 'effect-stopped-for-result');
-  const keepsUsedResult = (one: Verdict, rival: Verdict): boolean =>
+  const keepsUsedResult = (one: Verdict, rival: Verdict, counts?: EffectFilter): boolean =>
     (one.run === own || !isActing) &&
     !mutant(state.hooks, 'used-result-dropped') &&
-    hasUsedOwnResult(one.run, rival.run, spec);
+    hasUsedOwnResult(one.run, rival.run, spec, counts);
   const merits = (one: Verdict, rival: Verdict): boolean[] => [
     waitsOf(one.run).some((module) => isRejected(module) && hasNoPlace(module, rival.run)),
     one.run.phase === 'succeeded',
@@ -79,6 +80,11 @@ export function fateOf(state: CellState, own: RunRecord, foreign: RunRecord): Fa
       !mutant(state.hooks, 'unevaluable-inputs-kept') &&
       !one.run.modules.some((module) => one.overruled.has(module.index) && isUnevaluable(module)),
     cancelled === undefined && !isAborted(one.run) && keepsUsedResult(one, rival),
+    // If effects in both records have used differing results, one that waits to run again yields.
+    cancelled === undefined &&
+      supports(state.level, 'waitingEffectsYield') &&
+      !isAborted(one.run) &&
+      keepsUsedResult(one, rival, hasBegun),
     cancelled === undefined
       ? !one.run.summary && rival.continues && !rival.run.modules.some(isInProgress)
       : one.run.flow !== null &&

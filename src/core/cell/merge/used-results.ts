@@ -11,11 +11,17 @@ import type { CellState, ModuleRecord, RunRecord } from '../state/state.ts';
 import { counterpart, lastFence, sameItemResult, sameResults } from './pairs.ts';
 import { dependenciesOfAll, hasSeparateRows } from '../state/lists/dependencies.ts';
 
+export type EffectFilter = (effect: ModuleRecord) => boolean;
+
 /** Maps the position of each module or row that a started effect depends on to that effect's name. */
-export function usedResults(run: RunRecord, spec: RunSpec): Map<number, string> {
+export function usedResults(
+  run: RunRecord,
+  spec: RunSpec,
+  counts: EffectFilter = () => true,
+): Map<number, string> {
   const used = dependenciesOfAll(run, spec, (module) => {
     const { effectful, publishes } = spec.modules[module.template]!;
-    return (effectful || publishes !== undefined) && lastFence(module) !== 0;
+    return (effectful || publishes !== undefined) && lastFence(module) !== 0 && counts(module);
   });
   // The rows that were used stand for their stage.
   for (const at of run.expansions.keys()) if (hasSeparateRows(run, spec, at)) used.delete(at);
@@ -23,8 +29,14 @@ export function usedResults(run: RunRecord, spec: RunSpec): Map<number, string> 
 }
 
 /** Whether an effect of `run` has used a result that differs in `other`. */
-export function hasUsedOwnResult(run: RunRecord, other: RunRecord, spec: RunSpec): boolean {
-  return [...usedResults(run, spec).keys()].some((at) => resultsDiffer(run.modules[at]!, other));
+export function hasUsedOwnResult(
+  run: RunRecord,
+  other: RunRecord,
+  spec: RunSpec,
+  counts?: EffectFilter,
+): boolean {
+  const used = [...usedResults(run, spec, counts).keys()];
+  return used.some((at) => resultsDiffer(run.modules[at]!, other));
 }
 
 /** Values that are packed or dropped cannot be compared. */

@@ -61,6 +61,8 @@ export const featureLevels = {
   reclaimedAliases: 11,
   /** A failed run in which no effectful module or item has started lets its duplicate continue. */
   onlyStartedEffects: 11,
+  /** A merge keeps the inputs of a running or finished effect, not those of one that waits to run again. */
+  waitingEffectsYield: 11,
 } satisfies Record<string, number>;
 
 type Feature = keyof typeof featureLevels;

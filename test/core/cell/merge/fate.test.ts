@@ -6,6 +6,7 @@ import { shownNote, warningIn } from '../../../../src/core/cell/spec/sentences.t
 import type { ModuleSpec, RunSpec } from '../../../../src/core/cell/spec/types.ts';
 import { pauseStale } from '../../../../src/core/cell/rules/partitions/removed-copies.ts';
 import { failRun } from '../../../../src/core/cell/rules/endings/stop-run.ts';
+import { invalidateOne } from '../../../../src/core/cell/rules/invalidate.ts';
 import { fullSpecOf } from '../../../../src/core/cell/rules/reopen.ts';
 import { inputsHashOf } from '../../../../src/core/cell/state/inputs.ts';
 import type { RunRecord } from '../../../../src/core/cell/state/state.ts';
@@ -52,6 +53,7 @@ function play(cell: TestCell, steps: string): TestCell {
         spec: { ...fullSpecOf(cell.state, record)!, ...link },
       });
     } else if (verb === 'evict') Object.assign(record, { source: null });
+    else if (verb === 'lose') invalidateOne(cell.state, record.modules[at]!, [], 'lost');
     else if (verb === 'true' || verb === 'false') {
       const decision = { under: Number(verb === 'true'), items: new Uint8Array(), problem: '' };
       const inputsHash = inputsHashOf(cell.state, run, at);
@@ -354,6 +356,21 @@ testRule(
       }
   },
 );
+
+test('a merge keeps the inputs of a running or successful effect, not those of a failed attempt', () => {
+  const deploy = module('deploy', [0], { effectful: true, retry: { attempts: 3, backoffMs: 0 } });
+  const spec = specOf([first, deploy, module('other', [0])]);
+  for (const step of ['start 1', 'ok 1'])
+    for (const third of ['', '|', '|ok 0 3'])
+      for (const [cell, order] of mergesOf(spec, `|ok 0, ${step}|ok 0 2, fail 1${third}`)) {
+        assert.equal(finish(cell), 'succeeded', order);
+        assert.equal(firstOutputOf(runOf(cell)), '[0]', `${step}${third} ${order}`);
+        if (third === '') assert.deepEqual(warningsOf(cell), [warningAbout('deploy')], order);
+      }
+  // The failed attempt precedes the partition, and one side has rebuilt its input since.
+  for (const [cell, order] of mergesOf(spec, 'ok 0 2, fail 1|lose 0, ok 0, start 1|'))
+    assert.equal(firstOutputOf(runOf(cell)), '[0]', order);
+});
 
 test('a merge warns if the two sides of a partition finished a run with different results', () => {
   const spec = specOf([first, effect('deploy', [0])]);
