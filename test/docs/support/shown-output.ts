@@ -27,6 +27,9 @@ const ID = [
 /** The progress of an upload, which is printed only if that is slow. */
 const UPLOAD_PROGRESS = /^(?:sent|hashed|copied|source: scanned) \d.* of \d/;
 
+/** The memory of a short module, which is known only if a sample happened to see its process. */
+const SAMPLED_MEMORY = /; used at least [\d.]+ \w+ of memory$/;
+
 const TOKEN = new RegExp(` ?${OMISSION} ?|\\b(?:${VARYING.join('|')}|${ID})\\b|[^]`, 'g');
 
 export class ShownOutput {
@@ -62,7 +65,7 @@ export class ShownOutput {
 function linesOf(text: string): string[] {
   return text
     .split('\n')
-    .map((line) => line.replaceAll(/\s+/g, ' ').trim())
+    .map((line) => line.replaceAll(/\s+/g, ' ').trim().replace(SAMPLED_MEMORY, ''))
     .filter((line) => line !== '');
 }
 
