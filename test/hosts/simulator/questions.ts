@@ -116,8 +116,9 @@ export const questions: readonly Question[] = [
   {
     name: 'the leader of three is partitioned while it runs an effectful module',
     nodes: 3,
-    modules: parallel(3, { seconds: 10, effectful: true }),
-    faults: ['3s cut leader for 12s'],
+    // Both outlast the lease of ten seconds that a leader grants when it is short of CPU.
+    modules: parallel(3, { seconds: 18, effectful: true }),
+    faults: ['3s cut leader for 18s'],
     expected: { outcome: 'succeeded', ...failedOver },
   },
   {
