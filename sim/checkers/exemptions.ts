@@ -151,6 +151,8 @@ export const exemptions = {
   S193: {
     'restarted-node': 'The node or its supervisor was stopped before the result was recorded.',
     'changed-inputs': 'The earlier execution had other inputs, so it was different work.',
+    'confirmed-off':
+      'Different cells granted the executions, and a node that was confirmed to be off has restarted and is not back.',
   },
   S194: {
     explicit: 'The user asked for a rerun of the whole run.',
@@ -173,6 +175,8 @@ export const exemptions = {
     'last-copy': 'Only the disk that was restored had the run under this ID.',
     reissued:
       'Another request got the ID while no disk had the run, which a later restore brought back.',
+    'unordered-fork':
+      'Another request got the ID, and the logs do not show which came first, because both branches begin with an election among several voters.',
     'joining-copy': 'The run was lost with the copy of a joining node.',
   },
   S225: {

@@ -15,6 +15,7 @@ import { inputsSumOf } from '../../workload/behaviour.ts';
 import type { Checker, NodeView, Report } from '../checker.ts';
 import type { ClockRecord } from '../clocks.ts';
 import { firstThatApplies } from '../exemptions.ts';
+import type { Confirmations } from '../merge/confirmations.ts';
 import { ContactRecord, type Machines } from './contact.ts';
 
 /** The codes with which an execution is ended although the module has not failed. */
@@ -25,6 +26,7 @@ interface Cluster extends Machines {
   readonly ledger: Ledger;
   readonly clocks: ClockRecord;
   readonly report: Report;
+  readonly checkers: { readonly confirmations: Confirmations };
 }
 
 interface Earlier {
@@ -70,12 +72,15 @@ export class RestartChecker implements Checker, LedgerWatcher {
       node.state === 'down';
     const wasAlone = this.#cluster.nodes.every((other) => other === node || other.boot === 0);
     if (!isRestarted && !wasAlone && this.#contact.wasLostSince(node, record.startedAt)) return;
+    const { confirmations } = this.#cluster.checkers;
     this.#cluster.report(
       'S193',
       `effectful module ${record.name} of ${record.runId} started again, although its execution on ${node.name} had ${record.ok ? 'succeeded' : 'not failed'} and that node stayed in contact`,
       firstThatApplies({
         'restarted-node': isRestarted,
         'changed-inputs': inputs !== again.inputs,
+        'confirmed-off':
+          confirmations.excusesOverlap([record, again.record]) && confirmations.isContradicted(),
       }),
     );
   }

@@ -15,11 +15,13 @@
  * @invariant S225 No trigger, secret, token or other row that a user wrote is lost, and no removed
  *   one returns, while some disk still knows of it.
  */
+import { runNumberOfId } from '../../../src/core/cell/spec/run-id.ts';
 import { findRun } from '../../../src/core/cell/state/accessors.ts';
+import { lastNumberIn } from '../../../src/core/cell/state/lineage/run-numbers.ts';
 import type { CellState } from '../../../src/core/cell/state/state.ts';
-import type { NodeId, RunId } from '../../../src/core/lib/ids.ts';
+import type { CellId, NodeId, RunId, RunNumber } from '../../../src/core/lib/ids.ts';
 import type { Applied, Checker, Invariant, NodeView, Report } from '../checker.ts';
-import type { ExemptionOf } from '../exemptions.ts';
+import { firstThatApplies, type ExemptionOf } from '../exemptions.ts';
 import { cancelsIn, factsIn, runExists, runHasId, successesIn, type Fact } from './facts.ts';
 
 /** The invariants of Raft, which assumes that no disk forgets. Violating one means a fork. */
@@ -71,6 +73,10 @@ export class RestoreChecker implements Checker {
   /** The facts that no disk had at some time. */
   readonly #onceLost = new Set<string>();
   readonly #excuses = new Map<string, Excuse>();
+  /** The latest term seen to begin with an election among several voters, by cell and index. */
+  readonly #elections = new Map<string, number>();
+  /** The entries at which two such terms began, each with the last run number before it. */
+  readonly #unordered = new Map<string, { cell: CellId; lastCommon: RunNumber }>();
 
   constructor(report: Report, promised: ReadonlyMap<string, RunId>) {
     this.#report = report;
@@ -110,10 +116,22 @@ export class RestoreChecker implements Checker {
     return this.hasForked && !KEPT_AFTER_A_FORK.has(invariant);
   }
 
-  /** A merge source is about to give up its log, so its target must have everything. */
   applied({ node: { replica }, command }: Applied): void {
-    if (command?.type === 'close' && replica !== undefined && replica.state.closedFor !== '')
-      this.#committed(replica.state);
+    if (replica === undefined) return;
+    this.#noteElection(replica.state);
+    // A merge source is about to give up its log, so its target must have everything.
+    if (command?.type === 'close' && replica.state.closedFor !== '') this.#committed(replica.state);
+  }
+
+  #noteElection(state: CellState): void {
+    const terms = state.lineage.terms.findLast(({ cell }) => cell === state.cellId);
+    const start = terms?.starts.at(-1);
+    if (terms === undefined || start?.soleVoter !== '') return;
+    const { cell } = terms;
+    const key = `${cell} ${start.index}`;
+    if ((this.#elections.get(key) ?? start.term) !== start.term)
+      this.#unordered.set(key, { cell, lastCommon: lastNumberIn(state, cell, start.index - 1) });
+    this.#elections.set(key, start.term);
   }
 
   dropping({ id, replica }: NodeView): void {
@@ -146,15 +164,25 @@ export class RestoreChecker implements Checker {
     }
   }
 
-  /** A later restore can bring back a run whose ID another request got while no disk had it. */
-  #whyReissued(state: CellState, loss: string): 'reissued' | undefined {
-    if (!this.#onceLost.has(loss)) return undefined;
+  /**
+   * A later restore can bring back a run whose ID another request got while no disk had it.
+   * Where the logs do not show which branch came first, either run may keep the ID.
+   */
+  #whyReissued(state: CellState, loss: string): 'reissued' | 'unordered-fork' | undefined {
     const [key, runId] = [...this.#promised].find((one) => runHasId(...one).loss === loss) ?? [];
     // The other run may have been removed since, but its ID still cannot name this one.
     const [promisedToo] =
       [...this.#promised].find((one) => one[0] !== key && one[1] === runId) ?? [];
     const owner = promisedToo ?? (runId && findRun(state, runId)?.requestKey);
-    return owner && owner !== key ? 'reissued' : undefined;
+    if (runId === undefined || !owner || owner === key) return undefined;
+    return firstThatApplies({
+      reissued: this.#onceLost.has(loss),
+      'unordered-fork':
+        findRun(state, runId) !== undefined &&
+        [...this.#unordered.values()].some(
+          ({ cell, lastCommon }) => (runNumberOfId(cell, runId) ?? 0) > lastCommon,
+        ),
+    });
   }
 }
 

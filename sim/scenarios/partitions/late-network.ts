@@ -30,7 +30,7 @@ export const lateNetwork: Scenario = {
     scene.run(11_500);
     scene.healAll();
     scene.demandSuccess(key, 120_000);
-    // The checkers excuse an overlap once a node that was confirmed off has started again.
+    // The checkers excuse an overlap or a repeat once a node that was confirmed off has started again.
     const executions = scene.executionsOf(key);
     const repeated = executions.find((one, at) =>
       executions
@@ -38,5 +38,9 @@ export const lateNetwork: Scenario = {
         .some(({ name, endedAt }) => name === one.name && endedAt > one.startedAt),
     );
     scene.demand('S20', repeated === undefined, `${repeated?.name} ran on both nodes at once`);
+    const redone = executions.find((one, at) =>
+      executions.slice(0, at).some(({ name, ok }) => name === one.name && ok),
+    );
+    scene.demand('S193', redone === undefined, `${redone?.name} started again after its success`);
   },
 };

@@ -121,6 +121,26 @@ test('S222: a run from before the restore must keep its ID', () => {
   assert.deepEqual(new Story(true).restore(marked(stateWith(5))).endsWith(stateWith(6)), ['S222']);
 });
 
+test('S222: another run may keep a reused ID only if the branches cannot be ordered', () => {
+  const reused = stateWith(6);
+  reused.runs.set(5, { ...reused.runs.get(6)!, number: 5, requestKey: 'other' });
+  const endOf = (second: object, last = reused, index = 4): string[] => {
+    const story = new Story(true).restore(marked(stateWith(5)));
+    for (const change of [{}, second]) {
+      const node = Object.assign(new FakeNode('a'), { state: stateWith() });
+      const starts = [{ index, term: 2, soleVoter: '', ...change }];
+      node.state.lineage.terms.push({ cell: CELL, starts, upTo: 5 });
+      story.checker.applied({ node });
+    }
+    return story.endsWith(last);
+  };
+  assert.deepEqual(endOf({ term: 3 }), ['S222/unordered-fork']);
+  assert.deepEqual(endOf({ term: 3 }, stateWith(6)), ['S222']);
+  assert.deepEqual(endOf({ term: 3 }, reused, 6), ['S222'], 'the run is from before the fork');
+  for (const ordered of [{}, { term: 3, index: 5 }, { term: 3, soleVoter: 'a' }])
+    assert.deepEqual(endOf(ordered), ['S222']);
+});
+
 test('S225: a row that some disk still had is not lost, and a removed one does not return', () => {
   for (const table of ['triggers', 'secrets', 'tokens'] as const) {
     const [present, removed] = [withRow(table), withRow(table, true)];
