@@ -43,6 +43,12 @@ export interface ReplicaView {
   mayPlan(): boolean;
 }
 
+interface RuntimeView {
+  readonly cell: CellId | '';
+  /** A member that is cut off answers from the state that it last knew. */
+  readonly cutOff?: { readonly known: { readonly state: CellState } | undefined };
+}
+
 export interface NodeView {
   readonly id: NodeId;
   readonly name: string;
@@ -52,7 +58,7 @@ export interface NodeView {
   readonly level: number;
   readonly replica: ReplicaView | undefined;
   /** The running process, with the cell that it works for, even if it does not store the log. */
-  readonly runtime?: { readonly cell: CellId | '' } | undefined;
+  readonly runtime?: RuntimeView | undefined;
   /** The blobs on the node's disk. */
   readonly blobs: BlobDisk;
   /** Returns the part of this node's log in the cell that would survive a power loss now. */

@@ -58,6 +58,8 @@ export const exemptions = {
   S32: {
     'damaged-copy': 'A node may delete a blob that a fault has damaged.',
     'several-cells': 'Only another live cell needs the blob, and another node has an intact copy.',
+    'cut-off':
+      'The node is cut off and has missed the runs that need the blob, and another node has an intact copy.',
     'unrelated-cell':
       'Only runs that share no history with the cells on the disk of the node need the blob, so the node cannot know of them.',
     'confirmed-off':

@@ -113,6 +113,8 @@ export class HousekeepingChecker implements Checker {
       firstThatApplies({
         'damaged-copy': isDamaged,
         'several-cells': !isNeededHere && this.#hasOtherCopy(node, cid),
+        'cut-off':
+          runsIn(cells).every((each) => hasMissed(node, each)) && this.#hasOtherCopy(node, cid),
         'unrelated-cell': !cells.some((cell) =>
           runsIn([cell]).some((each) => this.#sharesHistory(node, cell, each)),
         ),
@@ -264,6 +266,12 @@ function reachable(
 
 function cellOf({ runtime, replica }: NodeView): CellId | '' {
   return runtime?.cell ?? replica?.cell ?? '';
+}
+
+/** Whether a node is cut off, and its cell has accepted this run without it. */
+function hasMissed({ runtime }: NodeView, runId: string): boolean {
+  const state = runtime?.cutOff?.known?.state;
+  return state !== undefined && runId !== 'history' && findRun(state, runId) === undefined;
 }
 
 /** Returns the pinned blobs, including the files of pinned trees. */

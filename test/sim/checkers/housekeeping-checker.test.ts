@@ -120,6 +120,27 @@ test('S32: another cell excuses only the deletion of a spare copy that it alone 
   decayed.removed().only('S32');
 });
 
+test('S32: a node that is cut off may delete only a spare copy for runs that it has missed', () => {
+  const cutOff = ({ hasCopy = true, knowsRun = false }): Reports => {
+    const story = new Story();
+    story.applied(CELL, story.other);
+    const runId = runIdOf(CELL, 1);
+    for (const node of [story.node, story.other]) {
+      story.run(1, 'running', 0, node);
+      Object.assign(node.state, { cellId: CELL });
+      Object.assign(node.state.runs.get(1)!, { runId });
+    }
+    const { state } = knowsRun ? story.node : new FakeNode('a');
+    Object.assign(story.node, { runtime: { cell: CELL, cutOff: { known: { state } } } });
+    if (hasCopy) story.other.blobs.put(story.file.cid, story.file.bytes);
+    story.checker.sweeping(story.node);
+    return story.removed();
+  };
+  assert.deepEqual(cutOff({}).excused, ['S32/cut-off']);
+  cutOff({ hasCopy: false }).only('S32');
+  cutOff({ knowsRun: true }).only('S32');
+});
+
 test('S32: a node cannot know what a cell needs that shares no history with its own', () => {
   const stranger = besideAnotherCell({ isRelated: false });
   stranger.removed().none();
