@@ -101,6 +101,9 @@ export interface Violation {
 const BEACONS_KEPT_MAX = 10_000;
 /** A node survives these events, but they show that it read something other than was written. */
 const MISREAD_EVENTS: ReadonlySet<string> = new Set(['snapshot-unreadable', 'effects-missed']);
+
+/** How long a node that has joined a cell may wait for the log before it records the cell's ID. */
+const LOG_AWAITED_MS = 5000;
 const latin1 = new TextDecoder('latin1');
 
 export type CrashKind = 'process' | 'power';
@@ -128,8 +131,8 @@ export class Cluster {
   hasRecordedDisks = false;
   /** The number of violations that each exemption has excused, by `exemptionId`. */
   readonly exemptions: Record<string, number> = {};
-  /** Nodes that have belonged to a cell and whose disk has not been lost since. */
-  readonly #hadCell = new Set<SimNode>();
+  /** When each node first belonged to a cell, unless its disk has been lost since. */
+  readonly #hadCell = new Map<SimNode, number>();
   /**
    * Called when a node exits because of a disk error, so that the caller can restart it like a
    * service manager.
@@ -430,6 +433,7 @@ export class Cluster {
     this.unsynced.kept += kept;
     this.unsynced.torn += torn;
     this.unsynced.lost += lost;
+    this.#forgetUnrecordedCell(node);
     node.disk = node.disk.reopen(this.#diskInit(node.index, node.boot + 1));
   }
 
@@ -660,12 +664,23 @@ export class Cluster {
     if (note.event === 'suspended') this.checkers.ages.suspendReported(node);
     if (MISREAD_EVENTS.has(note.event)) this.report('S15', `${node.name}: ${note.message}`);
     if (note.event === 'cell-founded') this.#founded(node);
-    if (note.event === 'cell-founded' || note.event === 'cell-joining') this.#hadCell.add(node);
+    if (
+      (note.event === 'cell-founded' || note.event === 'cell-joining') &&
+      !this.#hadCell.has(node)
+    )
+      this.#hadCell.set(node, this.kernel.now);
     this.checkers.states.noted(note);
     this.onNote?.(node, note);
     // The simulated executor already traces every execution.
     if (note.event.startsWith('module-') || note.event === 'modules-summarised') return;
     if (note.level !== 'debug') this.line(node.name, `${note.event}: ${note.message}`);
+  }
+
+  /** A node that has just joined waits for the log, and records nothing of its cell meanwhile. */
+  #forgetUnrecordedCell(node: SimNode): void {
+    const hasJustJoined = this.kernel.now - (this.#hadCell.get(node) ?? -Infinity) < LOG_AWAITED_MS;
+    if (!hasJustJoined || node.disk.list().includes(KNOWN_CELL_FILE)) return;
+    if (node.synced('' as CellId).cell === '') this.#hadCell.delete(node);
   }
 
   /**
