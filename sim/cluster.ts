@@ -19,6 +19,7 @@ import type { Beacon } from '../src/protocol/messages.ts';
 import { OVERLOAD_KEY } from '../src/records/fence-timeout.ts';
 import type { StorageTuning, Takeover, Timing } from '../src/runtime/init.ts';
 import type { Proposals } from '../src/runtime/member/proposals.ts';
+import { IDENTITY_FILE } from '../src/runtime/storage/names.ts';
 import { KNOWN_CELL_FILE } from '../src/runtime/cluster/known-cell.ts';
 import { FULL_MESH_NODES_MAX } from '../src/runtime/cluster/mesh.ts';
 import { NodeRuntime } from '../src/runtime/node-runtime.ts';
@@ -104,6 +105,8 @@ const MISREAD_EVENTS: ReadonlySet<string> = new Set(['snapshot-unreadable', 'eff
 
 /** How long a node that has joined a cell may wait for the log before it records the cell's ID. */
 const LOG_AWAITED_MS = 5000;
+/** Five voters and two standbys. */
+const MEMBERS_MAX = 7;
 const latin1 = new TextDecoder('latin1');
 
 export type CrashKind = 'process' | 'power';
@@ -679,8 +682,10 @@ export class Cluster {
   /** A node that has just joined waits for the log, and records nothing of its cell meanwhile. */
   #forgetUnrecordedCell(node: SimNode): void {
     const hasJustJoined = this.kernel.now - (this.#hadCell.get(node) ?? -Infinity) < LOG_AWAITED_MS;
-    if (!hasJustJoined || node.disk.list().includes(KNOWN_CELL_FILE)) return;
-    if (node.synced('' as CellId).cell === '') this.#hadCell.delete(node);
+    const isRecorded = node.disk.list().some((file) => file !== IDENTITY_FILE);
+    // A node that a full cell gives no log must record that cell at once.
+    if (hasJustJoined && !isRecorded && this.nodes.length <= MEMBERS_MAX)
+      this.#hadCell.delete(node);
   }
 
   /**

@@ -11,6 +11,7 @@
  */
 import { KEEP_LAST_DEFAULT } from '../../../src/core/cell/spec/limits.ts';
 import { findRun, moduleName } from '../../../src/core/cell/state/accessors.ts';
+import { findStoredJob } from '../../../src/core/cell/state/accessors.ts';
 import { packsOf } from '../../../src/core/cell/state/packs/refs.ts';
 import { submittedBlobs } from '../../../src/core/cell/spec/files/files.ts';
 import {
@@ -271,7 +272,8 @@ function cellOf({ runtime, replica }: NodeView): CellId | '' {
 /** Whether a node is cut off, and its cell has accepted this run without it. */
 function hasMissed({ runtime }: NodeView, runId: string): boolean {
   const state = runtime?.cutOff?.known?.state;
-  return state !== undefined && runId !== 'history' && findRun(state, runId) === undefined;
+  if (state === undefined || runId === 'history') return false;
+  return findRun(state, runId) === undefined && findStoredJob(state, runId) === undefined;
 }
 
 /** Returns the pinned blobs, including the files of pinned trees. */

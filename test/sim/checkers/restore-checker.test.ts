@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Applied } from '../../../sim/checkers/checker.ts';
 import { RestoreChecker, type StoredLog } from '../../../sim/checkers/merge/restores.ts';
 import { runIdOf } from '../../../src/core/cell/spec/run-id.ts';
 import { addTombstones } from '../../../src/core/cell/state/lineage/tombstones.ts';
@@ -128,9 +129,9 @@ test('S222: another run may keep a reused ID only if the branches cannot be orde
     const story = new Story(true).restore(marked(stateWith(5)));
     for (const change of [{}, second]) {
       const node = Object.assign(new FakeNode('a'), { state: stateWith() });
-      const starts = [{ index, term: 2, soleVoter: '', ...change }];
+      const starts = [{ index, term: 2, soleVoter: '' as const, ...change }];
       node.state.lineage.terms.push({ cell: CELL, starts, upTo: 5 });
-      story.checker.applied({ node });
+      story.checker.applied({ node } as unknown as Applied);
     }
     return story.endsWith(last);
   };
