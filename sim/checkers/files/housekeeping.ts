@@ -10,8 +10,7 @@
  *   is short and all wall clocks agree.
  */
 import { KEEP_LAST_DEFAULT } from '../../../src/core/cell/spec/limits.ts';
-import { findRun, moduleName } from '../../../src/core/cell/state/accessors.ts';
-import { findStoredJob } from '../../../src/core/cell/state/accessors.ts';
+import { findRun, findStoredJob, moduleName } from '../../../src/core/cell/state/accessors.ts';
 import { packsOf } from '../../../src/core/cell/state/packs/refs.ts';
 import { submittedBlobs } from '../../../src/core/cell/spec/files/files.ts';
 import {

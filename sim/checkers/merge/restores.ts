@@ -15,11 +15,9 @@
  * @invariant S225 No trigger, secret, token or other row that a user wrote is lost, and no removed
  *   one returns, while some disk still knows of it.
  */
-import { runNumberOfId } from '../../../src/core/cell/spec/run-id.ts';
 import { findRun } from '../../../src/core/cell/state/accessors.ts';
-import { lastNumberIn } from '../../../src/core/cell/state/lineage/run-numbers.ts';
 import type { CellState } from '../../../src/core/cell/state/state.ts';
-import type { CellId, NodeId, RunId, RunNumber } from '../../../src/core/lib/ids.ts';
+import type { CellId, LogIndex, NodeId, RunId } from '../../../src/core/lib/ids.ts';
 import type { Applied, Checker, Invariant, NodeView, Report } from '../checker.ts';
 import { firstThatApplies, type ExemptionOf } from '../exemptions.ts';
 import { cancelsIn, factsIn, runExists, runHasId, successesIn, type Fact } from './facts.ts';
@@ -52,6 +50,11 @@ export interface StoredLog {
   readonly joiningNode?: NodeId;
 }
 
+interface Place {
+  readonly cell: CellId;
+  readonly index: LogIndex;
+}
+
 interface Excuse {
   readonly fact: Fact;
   readonly exemption: ExemptionOf<'S221' | 'S222' | 'S225'>;
@@ -75,8 +78,10 @@ export class RestoreChecker implements Checker {
   readonly #excuses = new Map<string, Excuse>();
   /** The latest term seen to begin with an election among several voters, by cell and index. */
   readonly #elections = new Map<string, number>();
-  /** The entries at which two such terms began, each with the last run number before it. */
-  readonly #unordered = new Map<string, { cell: CellId; lastCommon: RunNumber }>();
+  /** The entries at which two such terms began. */
+  readonly #unordered = new Map<string, Place>();
+  /** The entry that first gave out each run ID. */
+  readonly #issuedAt = new Map<RunId, Place>();
 
   constructor(report: Report, promised: ReadonlyMap<string, RunId>) {
     this.#report = report;
@@ -116,8 +121,11 @@ export class RestoreChecker implements Checker {
     return this.hasForked && !KEPT_AFTER_A_FORK.has(invariant);
   }
 
-  applied({ node: { replica }, command }: Applied): void {
+  applied({ node: { replica }, cell, entry, command, events }: Applied): void {
     if (replica === undefined) return;
+    for (const event of events)
+      if (event.type === 'runSubmitted' && !this.#issuedAt.has(event.runId))
+        this.#issuedAt.set(event.runId, { cell, index: entry.index });
     this.#noteElection(replica.state);
     // A merge source is about to give up its log, so its target must have everything.
     if (command?.type === 'close' && replica.state.closedFor !== '') this.#committed(replica.state);
@@ -130,13 +138,20 @@ export class RestoreChecker implements Checker {
     const { cell } = terms;
     const key = `${cell} ${start.index}`;
     if ((this.#elections.get(key) ?? start.term) !== start.term)
-      this.#unordered.set(key, { cell, lastCommon: lastNumberIn(state, cell, start.index - 1) });
+      this.#unordered.set(key, { cell, index: start.index });
     this.#elections.set(key, start.term);
   }
 
   dropping({ id, replica }: NodeView): void {
     for (const { holders } of this.#excuses.values()) holders.delete(id);
     if (replica !== undefined) this.#committed(replica.state);
+  }
+
+  #followsUnorderedFork(runId: RunId): boolean {
+    const issued = this.#issuedAt.get(runId);
+    return [...this.#unordered.values()].some(
+      ({ cell, index }) => cell === issued?.cell && index <= issued.index,
+    );
   }
 
   #committed(state: CellState): void {
@@ -177,11 +192,7 @@ export class RestoreChecker implements Checker {
     if (runId === undefined || !owner || owner === key) return undefined;
     return firstThatApplies({
       reissued: this.#onceLost.has(loss),
-      'unordered-fork':
-        findRun(state, runId) !== undefined &&
-        [...this.#unordered.values()].some(
-          ({ cell, lastCommon }) => (runNumberOfId(cell, runId) ?? 0) > lastCommon,
-        ),
+      'unordered-fork': findRun(state, runId) !== undefined && this.#followsUnorderedFork(runId),
     });
   }
 }

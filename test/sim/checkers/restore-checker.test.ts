@@ -131,7 +131,13 @@ test('S222: another run may keep a reused ID only if the branches cannot be orde
       const node = Object.assign(new FakeNode('a'), { state: stateWith() });
       const starts = [{ index, term: 2, soleVoter: '' as const, ...change }];
       node.state.lineage.terms.push({ cell: CELL, starts, upTo: 5 });
-      story.checker.applied({ node } as unknown as Applied);
+      const events = [{ type: 'runSubmitted', runId: runIdOf(CELL, 5) }];
+      story.checker.applied({
+        node,
+        cell: CELL,
+        entry: { index: 5 },
+        events,
+      } as unknown as Applied);
     }
     return story.endsWith(last);
   };
